@@ -61,7 +61,8 @@ Signals:
   SIGINT, SIGTERM, SIGHUP and SIGQUIT go to all processes of the command, and
   the lock is held until they have ended. Most other signals go only to the
   command's main process. The lock is also held for the remaining processes if
-  the command exits with 124 or 128+N, as timeout and shells do after a signal.
+  the command exits with 124 or 128+N, as timeout and shells do after a signal,
+  but not for a daemon, and not after the 141 of a broken pipe.
   A second SIGINT, SIGTERM or SIGQUIT forces the end, and so do --timeout and a
   lost lease: the processes get SIGTERM, and SIGKILL after --grace. If one of
   those three signals is repeated within 250ms, the repeat is dropped.

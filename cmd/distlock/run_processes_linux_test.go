@@ -77,7 +77,7 @@ func TestTheLockIsHeldUntilAChainOfShortProcessesHasEnded(t *testing.T) {
 			const chain = `link() { if [ $1 = 0 ]; then : >"$OUT"; else link $(($1 - 1)) & fi; }; link 300`
 			out := t.TempDir() + "/out"
 			s := startSession(t, "env", args("OUT="+out, "CHAIN="+chain, binary, "run", flags(startNodes(t, 1)), "--",
-				"sh", "-c", start+` sh -c "$CHAIN" >/dev/null 2>&1 & exit 143`)...)
+				strings.Fields(start), "sh", "-c", `sh -c "$CHAIN" >/dev/null 2>&1 & exit 143`)...)
 			s.endsWith(143)
 			require.FileExists(t, out, "distlock has ended before the chain")
 		})
@@ -141,6 +141,24 @@ func TestABackgroundProcessDoesNotHoldTheLock(t *testing.T) {
 	s.endsWith(0)
 	require.True(t, isFree(nodes))
 	require.NoError(t, syscall.Kill(atoi(t, pid), syscall.SIGKILL), "it is still running")
+}
+
+func TestADaemonDoesNotHoldTheLockAfterACodeThatReportsASignal(t *testing.T) {
+	t.Parallel()
+	for _, code := range []int{124, 129, 143} {
+		nodes := startNodes(t, 1)
+		s := runUnderLock(t, flags(nodes), fmt.Sprintf(`setsid sleep 200 >/dev/null 2>&1 & echo $!; exit %d`, code))
+		pid := atoi(t, s.line())
+		require.Eventually(t, func() bool { return isFree(nodes) }, testTimeout/4, time.Millisecond)
+		s.endsWith(code)
+		require.NoError(t, syscall.Kill(pid, syscall.SIGKILL), "it is still running")
+	}
+}
+
+func TestATimeoutEndsADaemonWhileAStepHoldsTheLock(t *testing.T) {
+	t.Parallel()
+	s := runUnderLock(t, args(flags(startNodes(t, 1)), "--timeout", "1s"), `setsid sleep 200 & sleep 200 & exit 143`)
+	s.endsWith(exit.TimedOut) // which waits for both, because they have its standard output
 }
 
 func TestASignalEndsAStoppedCommand(t *testing.T) {

@@ -114,7 +114,7 @@ func TestTheLockIsHeldForProcessesThatOutliveACommandWhichWasCutOff(t *testing.T
 	t.Parallel()
 	for code, waits := range map[int]bool{
 		124: true, 129: true, 137: true, 143: true, 162: true, 192: true,
-		0: false, 1: false, 125: false, 128: false, 193: false, 255: false,
+		0: false, 1: false, 125: false, 128: false, 141: false, 193: false, 255: false,
 	} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			t.Parallel()

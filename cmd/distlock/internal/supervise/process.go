@@ -17,6 +17,10 @@ type process struct {
 	code      int           // the command's exit code, or 128+N after signal N
 	endSignal os.Signal     // the signal that ended the command, or nil
 
+	// ignoresDaemons means that a process which has left for a session of its own does not count as one of the
+	// command. It is set only after the command has ended, and a request to end clears it.
+	ignoresDaemons bool
+
 	changed chan struct{}  // receives after a process that the command started has ended
 	stopped chan os.Signal // the signals that stopped the command
 	direct  chan os.Signal // signals that a terminal sent to the command's process group

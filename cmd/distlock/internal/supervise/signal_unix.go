@@ -88,6 +88,7 @@ func (p *process) forward(sig os.Signal, direct bool) {
 		p.pass(s)
 		return
 	}
+	p.ignoresDaemons = false
 	if !direct {
 		p.watchdog.expect(s)
 	}

@@ -125,8 +125,22 @@ func (p *process) tree(skip func(task) bool) []task {
 	if children, isKnown := p.children(); isKnown && len(children) == 0 {
 		return nil // as after most commands; tasks reads a file for each process of the machine
 	}
-	own, watchdog := os.Getpid(), p.watchdog.pid()
-	return descendants(tasks(), func(t task) bool { return t.parent == own && t.pid != watchdog }, skip)
+	own := os.Getpid()
+	return descendants(tasks(), func(t task) bool { return t.parent == own && p.isOfCommand(t.pid) }, skip)
+}
+
+// isOfCommand reports whether a child of distlock counts as a process of the command. The command's own session is that of
+// distlock, or the one that it has started itself, as in "-- setsid job".
+func (p *process) isOfCommand(child int) bool {
+	switch {
+	case child == p.watchdog.pid():
+		return false
+	case !p.ignoresDaemons:
+		return true
+	}
+	own, _ := unix.Getsid(0)
+	session, err := unix.Getsid(child) // A child that has just ended counts, because it may have left a successor.
+	return err != nil || session == own || session == p.cmd.Process.Pid
 }
 
 // withChildren adds the children that a search has missed, because they are newer than it or because
@@ -150,7 +164,7 @@ func (p *process) awaited() []task {
 	return withChildren(p.tree(none), children)
 }
 
-// children returns the IDs of distlock's children, with zombies but without the watchdog. They are
+// children returns the IDs of distlock's children that are of the command, with zombies. They are
 // not known if the kernel does not list children.
 func (p *process) children() (ids map[int]bool, isKnown bool) {
 	threads, err := os.ReadDir("/proc/self/task")
@@ -164,7 +178,7 @@ func (p *process) children() (ids map[int]bool, isKnown bool) {
 			return nil, false
 		}
 		for field := range strings.FieldsSeq(string(list)) {
-			if pid, err := strconv.Atoi(field); err == nil && pid != p.watchdog.pid() {
+			if pid, err := strconv.Atoi(field); err == nil && p.isOfCommand(pid) {
 				ids[pid] = true
 			}
 		}

@@ -18,7 +18,7 @@ import (
 //	running ─→ exiting ─→ ending ─→ forced ─→ killed
 //
 // Any of them can be skipped. In all but the first, distlock waits until every process that the
-// command started has ended, and renews the lease meanwhile.
+// command started has ended, and renews the lease meanwhile. process.ignoresDaemons is the exception.
 type phase int
 
 const (
@@ -193,11 +193,13 @@ func (w *watch) onExit() {
 		w.awaitSignals()
 	}
 	endSignal := w.process.endSignal
-	hasFinished := endSignal == nil && !reportsCutOff(w.process.code) && time.Since(w.lastSignal) > recently
-	if w.phase != running || hasFinished {
+	isUnsignaled := endSignal == nil && time.Since(w.lastSignal) > recently
+	if w.phase != running || isUnsignaled && !reportsCutOff(w.process.code) {
 		return
 	}
 	w.phase = exiting
+	// Only the exit code suggests a signal. That signal has not reached a daemon, which would keep the lock for life.
+	w.process.ignoresDaemons = isUnsignaled
 	// A terminal sends its signals to the whole group, so only others must be forwarded.
 	if endSignal != nil && !fromTerminal(endSignal) {
 		w.process.terminate()
@@ -207,9 +209,12 @@ func (w *watch) onExit() {
 // reportsCutOff reports whether code is the one with which timeout(1) or a shell says that a signal has ended its
 // child. The processes of that child may still be at work. They get no signal from distlock, because timeout has
 // sent them one, and a second one could interrupt their clean-up.
+//
+// SIGPIPE cuts no job off: it is how the first program of "list | head" normally ends.
 func reportsCutOff(code int) bool {
 	const lastSignal = 64 // SIGRTMAX. Higher codes, such as the 255 of ssh, are ordinary failures.
-	return code == exit.TimedOut || code > exit.Signal && code <= exit.Signal+lastSignal
+	sig := syscall.Signal(code - exit.Signal)
+	return code == exit.TimedOut || sig > 0 && sig <= lastSignal && sig != syscall.SIGPIPE
 }
 
 // signalDelay is how long a signal may take to arrive here, if the command got it too and ended at once.
