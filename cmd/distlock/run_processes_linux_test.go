@@ -161,6 +161,29 @@ func TestATimeoutEndsADaemonWhileAStepHoldsTheLock(t *testing.T) {
 	s.endsWith(exit.TimedOut) // which waits for both, because they have its standard output
 }
 
+func TestADaemonWithoutTheEnvironmentEndsIfDistlockIsKilled(t *testing.T) {
+	t.Parallel()
+	const daemon = `(env -i OUT="$OUT" setsid sh -c "$WORKER" >/dev/null 2>&1 & echo $!); echo orphaned; sleep 200`
+	bystander, bystanderEnded := runWorker(t, flags(startNodes(t, 1)), daemon)
+	s, ended := runWorker(t, flags(startNodes(t, 1)), daemon)
+	for _, run := range []*session{s, bystander} {
+		pid := atoi(t, run.line())
+		t.Cleanup(func() {
+			if t.Failed() {
+				_ = syscall.Kill(pid, syscall.SIGKILL)
+			}
+		})
+		require.Equal(t, "orphaned", run.line())
+	}
+	s.signal(syscall.SIGKILL)
+	s.rest()
+	s.wait() // for the watchdog, which has the standard error
+	require.True(t, ended())
+	require.False(t, bystanderEnded(), "the daemon of another run was ended")
+	bystander.signal(syscall.SIGTERM)
+	bystander.endsWith(exit.Signal + int(syscall.SIGTERM))
+}
+
 func TestASignalEndsAStoppedCommand(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 1)

@@ -11,6 +11,7 @@ import (
 // in signal_unix.go and signal_other.go.
 type process struct {
 	cmd       *exec.Cmd
+	token     string        // of the lease
 	grace     time.Duration // how long the command has to end if distlock is killed
 	say       func(string)  // see Supervisor.Say
 	exited    chan struct{} // closed when the command has ended, after code and endSignal are set
@@ -33,9 +34,9 @@ type process struct {
 const endOfReports = syscall.Signal(0)
 
 // start starts cmd, whose standard streams are files.
-func start(cmd *exec.Cmd, grace time.Duration, say func(string)) (*process, error) {
+func start(cmd *exec.Cmd, token string, grace time.Duration, say func(string)) (*process, error) {
 	p := &process{
-		cmd: cmd, grace: grace, say: say, exited: make(chan struct{}), changed: make(chan struct{}, 1),
+		cmd: cmd, token: token, grace: grace, say: say, exited: make(chan struct{}), changed: make(chan struct{}, 1),
 		stopped: make(chan os.Signal, 16), direct: make(chan os.Signal, 16),
 	}
 	if err := p.launch(); err != nil {

@@ -66,7 +66,7 @@ func (s Supervisor) Run(cmd *exec.Cmd, lease *distlock.Handle) (lost bool, ended
 	if s.NoFencing {
 		cmd.Env = slices.DeleteFunc(cmd.Env, func(variable string) bool { return strings.HasPrefix(variable, fencingToken) })
 	}
-	p, err := start(cmd, s.Grace, s.Say)
+	p, err := start(cmd, lease.Token(), s.Grace, s.Say)
 	if err != nil {
 		return false, startError(cmd.Args[0], cmd.Path, err)
 	}

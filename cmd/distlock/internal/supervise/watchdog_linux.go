@@ -2,6 +2,7 @@ package supervise
 
 import (
 	"errors"
+	"hash/fnv"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -11,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 )
@@ -44,6 +47,7 @@ func (p *process) startWatchdog(group int) (*watchdog, error) {
 	if !hasProc() {
 		return nil, nil
 	}
+	markChildren(p.token)
 	stdin, orders, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -189,16 +193,42 @@ func RunWatchdog() {
 	os.Exit(0)
 }
 
+// markOf returns the number that marks the processes of a lease. It is too large for a limit that a person would set.
+func markOf(token string) uint64 {
+	hash := fnv.New64a()
+	_, _ = hash.Write([]byte(token))
+	return hash.Sum64()>>3 | 1<<61
+}
+
+// markChildren makes all later descendants of distlock inherit the lease's mark, as their soft limit of file locks. Linux has
+// ignored that limit since 2.4.25. Unlike a variable or an open file, it survives "env -i" and the start of a daemon.
+//
+// It fails if the hard limit is lower. The watchdog then has only the token in the environment to go by.
+func markChildren(token string) {
+	var limit unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_LOCKS, &limit) == nil {
+		limit.Cur = markOf(token)
+		_ = unix.Setrlimit(unix.RLIMIT_LOCKS, &limit)
+	}
+}
+
+// procFileHas reports whether a file about the task in /proc contains text. A zero byte precedes the file's first entry.
+func procFileHas(t task, name, text string) bool {
+	content, _ := os.ReadFile("/proc/" + strconv.Itoa(t.pid) + "/" + name)
+	return strings.Contains("\x00"+string(content), text)
+}
+
 // endOrphans ends the command's processes after distlock was killed. They no longer have a common
-// ancestor, so it finds them by the watchdog's group and by the token in their environment.
+// ancestor, so it finds them by the watchdog's group, by their mark, and by the token in their environment.
 func endOrphans(grace time.Duration) {
 	own, group := os.Getpid(), syscall.Getpgrp()
-	token := "\x00DISTLOCK_TOKEN=" + os.Getenv("DISTLOCK_TOKEN") + "\x00"
+	token := os.Getenv("DISTLOCK_TOKEN")
+	mark, variable := " "+strconv.FormatUint(markOf(token), 10)+" ", "\x00DISTLOCK_TOKEN="+token+"\x00"
 	var known map[int]bool // the result of the last search, because a process may lose its parent
 	orphans := func(skip func(task) bool) []task {
 		found := descendants(tasks(), func(t task) bool {
-			env, _ := os.ReadFile("/proc/" + strconv.Itoa(t.pid) + "/environ")
-			return known[t.pid] || t.group == group || strings.Contains("\x00"+string(env), token)
+			// Unlike prlimit(2), the file also shows the limits of a daemon that has changed its user or group.
+			return known[t.pid] || t.group == group || procFileHas(t, "limits", mark) || procFileHas(t, "environ", variable)
 		}, skip)
 		found = slices.DeleteFunc(found, func(t task) bool { return t.pid == own || t.ended })
 		known = make(map[int]bool, len(found))
