@@ -53,6 +53,8 @@ type job struct {
 	gaveUp      error        // why a hook has ended the wait, or nil
 	releaseErr  error        // of the latest release, which Once does not return
 	stopWaiting context.CancelFunc
+
+	innerSkipped bool // a run inside the command has skipped its work: see skipFileEnv
 }
 
 // run acquires the lock, runs the command, and releases the lock. Its error has the exit code of
@@ -84,7 +86,7 @@ func (j *job) run(ctx context.Context) error {
 		return j.refused(err)
 	}
 	ended := j.hold(handle, signals)
-	if j.keep && succeeded(ended) {
+	if j.keep && j.isDone(ended) {
 		return j.keepLock(ctx, handle, ended)
 	}
 	return j.release(ctx, handle, ended)
@@ -123,6 +125,9 @@ func (j *job) refused(err error) error {
 	held := &exit.Error{Code: j.heldCode, Text: e.Text}
 	if j.quiet {
 		held.Text = ""
+	}
+	if held.Code == 0 {
+		return reportSkip(held)
 	}
 	return held
 }
@@ -215,7 +220,18 @@ func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended err
 		LongerTTL: j.longerTTLNote(), HasFailed: func() bool { return j.probes.HasFailed(held) },
 	}
 	defer j.probes.NoteStart(handle)()
+	hasSkipped := func() bool { return false }
+	if j.once > 0 || j.keep {
+		hasSkipped = j.watchForSkips()
+	}
 	j.lossReported, ended = s.Run(j.command, handle)
+	j.innerSkipped = hasSkipped()
+	if j.innerSkipped && succeeded(ended) {
+		if j.explains() {
+			j.say("this run counts as no success, because a distlock run inside it has found its key held")
+		}
+		return reportSkip(ended)
+	}
 	return j.replaceHeldCode(ended)
 }
 

@@ -81,6 +81,7 @@ call --password-file. The command also gets:
                           and not set with --no-fencing
   DISTLOCK_PERMIT         with --permits N, its permit from 0 to N-1; else 0
   DISTLOCK_LEASES         internal, for a distlock run inside this one
+  DISTLOCK_SKIP_FILE      the same, with --once or --keep
 
 Exit codes: the command's own, or
   64     usage: a flag is missing or wrong, or an outer run holds the key

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -100,3 +103,41 @@ func (j *job) refuseNested(e distlock.Event) {
 	j.giveUp(exit.Usagef("the command was not run: this run is nested in another distlock run of the key %s, which %s\n"+
 		"use another --key, or remove one of the two runs", output.Quote(j.Key), held))
 }
+
+// A run that skips its work with --held-code 0 exits as one that has done it. An outer run must not record that as a
+// success, or the job would be skipped on all machines for the whole period. The inner run tells it through a file,
+// because scripts and other programs may stand between the two, and the two may use different servers.
+
+// skipFileEnv names the file that an inner run creates when it skips. The file does not exist otherwise.
+const skipFileEnv = "DISTLOCK_SKIP_FILE"
+
+// watchForSkips adds skipFileEnv to the command's environment. The result is to be called once, after the command has ended.
+func (j *job) watchForSkips() (hasSkipped func() bool) {
+	name := filepath.Join(os.TempDir(), "distlock-skip-"+rand.Text())
+	j.command.Env = append(j.command.Env, skipFileEnv+"="+name)
+	return func() bool {
+		_, err := os.Lstat(name)
+		_ = os.Remove(name) // fails for the file of another user
+		return err == nil
+	}
+}
+
+// reportSkip tells the nearest outer run with --once or --keep, if there is one, that this run has not done its work. It
+// returns result, or a failure if that run cannot be told.
+func reportSkip(result error) error {
+	name := os.Getenv(skipFileEnv)
+	if name == "" {
+		return result
+	}
+	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err == nil {
+		_ = file.Close()
+	} else if !errors.Is(err, fs.ErrExist) {
+		return exit.Errorf(exit.Held, "the key is held, and the outer run would take the exit code 0 for a success: %v\n"+
+			"to skip in silence, give the outer run a writable directory in TMPDIR", err)
+	}
+	return result
+}
+
+// isDone reports whether the command, whose result is ended, has succeeded without a skip of an inner run.
+func (j *job) isDone(ended error) bool { return succeeded(ended) && !j.innerSkipped }

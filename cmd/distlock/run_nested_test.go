@@ -3,6 +3,7 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -134,4 +135,40 @@ func TestARunIsOrdinaryOnOtherServers(t *testing.T) {
 	startSession(t, "env", nest(others, env, "")...).endsWith(0)
 	lockAsOther(t, others...)
 	startSession(t, "env", nest(others, env, "")...).endsWith(exit.Held)
+}
+
+func TestAnInnerRunThatSkipsIsNoSuccessOfTheOuterRuns(t *testing.T) {
+	t.Parallel()
+	const skips = "--quiet --held-code 0"
+	for _, levels := range [][]string{
+		{"--key outer --once 1h", skips},
+		{"--key outer --keep", skips},
+		{"--key outer --once 1h", "--key middle", skips},
+		{"--key outer --once 1h", "--key middle --once 1h", "--once 1h --wait 0 " + skips},
+	} {
+		nodes, dir := startNodes(t, 1), t.TempDir()
+		line := args("TMPDIR="+dir, nest(nodes, levels...))
+		lockAsOtherRun(t, nodes...)
+		stdout, stderr := startSession(t, "env", line...).endsWith(0)
+		require.Empty(t, stdout, levels)
+		require.Empty(t, stderr, levels)
+		require.False(t, nodes[0].Exists("outer"), levels)
+		left, _ := os.ReadDir(dir)
+		require.Empty(t, left)
+
+		nodes[0].Del("job")
+		stdout, _ = startSession(t, "env", line...).endsWith(0)
+		require.Equal(t, []string{"ran"}, stdout, levels)
+		require.True(t, nodes[0].Exists("outer"), levels)
+	}
+}
+
+func TestAnInnerRunThatCannotReportItsSkipFails(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 1)
+	lockAsOtherRun(t, nodes...)
+	line := args("TMPDIR="+t.TempDir()+"/missing", nest(nodes, "--key outer --once 1h", "--quiet --held-code 0"))
+	_, stderr := startSession(t, "env", line...).endsWith(exit.Held)
+	require.Contains(t, stderr, "TMPDIR")
+	require.False(t, nodes[0].Exists("outer"))
 }

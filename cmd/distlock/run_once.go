@@ -28,10 +28,10 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 			return err
 		}
 		ended = j.hold(distlock.FromContext(held), signals)
-		if succeeded(ended) {
+		if j.isDone(ended) {
 			return nil
 		}
-		return ended
+		return ended // an error also for the exit code 0
 	}, opts...)
 	if signaled := stopSignals(); signaled != nil {
 		return signaled
