@@ -60,7 +60,7 @@ func TestAJobThatLosesItsLockInARestartIsNotToldToRaiseTheTTL(t *testing.T) {
 
 func TestThePauseOfANewServerIsNoOutage(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"--verbose", "--wait=100ms", "--once=1h"} {
+	for _, mode := range []string{"--quiet", "--wait=100ms", "--once=1h"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			addr := redistest.ClosedAddr(t)
@@ -73,6 +73,13 @@ func TestThePauseOfANewServerIsNoOutage(t *testing.T) {
 			require.Empty(t, stderr)
 		})
 	}
+}
+
+func TestAVerboseRunSaysOnceThatItWaitsOutAPause(t *testing.T) {
+	t.Parallel()
+	// The pause after a promotion begins with the first process, however late that comes.
+	_, stderr := runUnderLock(t, args(jobOn(promoted(t)), "--verbose"), "true").endsWith(0)
+	require.Regexp(t, `^distlock: waiting for job, because new locks pause: .*the server has just .*\n$`, stderr)
 }
 
 func TestARunWithoutTheRecoveryAsksForNoRestart(t *testing.T) {
@@ -143,6 +150,9 @@ func TestStatusSaysThatAFreeKeyIsOnAServerThatHasJustStarted(t *testing.T) {
 	var report statusReport
 	require.NoError(t, json.Unmarshal([]byte(statusAt("1", "--json")), &report))
 	require.Contains(t, report.Nodes[0].JustStarted, "up for 1s")
+	require.Contains(t, report.Nodes[0].Pause, "after a start")
+	require.Regexp(t, `pause +\S+: .* 2s after a start`, statusAt("1"))
+	require.NotContains(t, statusAt("3"), "pause")
 	require.NotContains(t, statusAt("30"), "just started")
 	require.NotContains(t, statusAt("1800000000"), "just started")
 	server.Do("SET", "job", "another")

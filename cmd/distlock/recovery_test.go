@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v3"
@@ -48,4 +49,12 @@ func TestAVariableThatCannotBeReadIsAUsageErrorAndIsNotRepeated(t *testing.T) {
 	}
 	code, _, stderr := inProcess(args("status", nodes)...)
 	require.Zero(t, code, "status takes no lock: %s", stderr)
+}
+
+func TestStatusNamesThePauseAfterAFailoverOnlyWhileItLasts(t *testing.T) {
+	var during, after obstacles
+	during.addRecentEvents(time.Hour, 3*time.Second)
+	require.Contains(t, during.Pause, "4s after a failover")
+	after.addRecentEvents(unknownAge, 5*time.Second)
+	require.Empty(t, after.Pause)
 }

@@ -91,7 +91,7 @@ func runFlags() []cli.Flag {
 		&cli.BoolFlag{Category: results, Name: "quiet", Usage: "write nothing if the key is held or the job is done"},
 		&cli.BoolFlag{
 			Category: results, Name: "verbose",
-			Usage: "say whom the run waits for and why it is skipped, even without a terminal",
+			Usage: "say what the run waits for and why it is skipped, even without a terminal; repeat a wait each minute",
 		},
 		&cli.IntFlag{
 			Category: results, Name: "held-code", Value: exit.Held, DefaultText: "75",

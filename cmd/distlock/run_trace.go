@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 // trace returns the hooks that observe the wait for the lock, and its release. They run after j.conn is set, and
@@ -24,19 +26,27 @@ func (j *job) trace() *distlock.Trace {
 		j.say(text)
 	})
 	hooks := []func(distlock.Event){trace.Attempt, j.refuseNested, j.probes.NoteAttempt}
+	voteHooks := []func(distlock.Event){trace.Vote}
 	inspect := func(ctx context.Context, key string) (distlock.Status, error) { return j.conn.Inspect(ctx, key) }
 	if (j.wait > 0 || j.once > 0) && j.explains() {
 		trace.Waiting = output.ReportWait(j.permits, inspect, j.say)
+	}
+	if j.explains() {
+		voteHooks = append(voteHooks, j.reportPause())
+	}
+	if j.verbose {
+		hooks = append(hooks, output.ReportEachMinute(j.say))
 	}
 	if limit := j.outageLimit(); limit > 0 {
 		hooks = append(hooks, j.limitOutage(limit))
 	}
 	if j.once > 0 && !j.quiet {
 		hooks = append(hooks, output.ReportLongWait(j.once, inspect, j.say))
-		noteOutage := trace.Vote
-		trace.Vote = func(e distlock.Event) {
-			noteOutage(e)
-			j.noteLongKey(e)
+		voteHooks = append(voteHooks, j.noteLongKey)
+	}
+	trace.Vote = func(e distlock.Event) {
+		for _, hook := range voteHooks {
+			hook(e)
 		}
 	}
 	trace.Attempt = func(e distlock.Event) {
@@ -48,6 +58,30 @@ func (j *job) trace() *distlock.Trace {
 	trace.Warning = j.warn
 	trace.Released = func(e distlock.Event) { j.releaseErr = e.Err }
 	return trace
+}
+
+// reportPause returns a hook for Trace.Vote that says once that the run waits out the pause of the recovery or of a guard.
+// An attempt lasts until the recovery's pause is over, so only the votes tell in time.
+func (j *job) reportPause() func(distlock.Event) {
+	var mu sync.Mutex
+	cannotGrant, said := make(map[string]bool), false // by the latest vote of each node
+	return func(e distlock.Event) {
+		mu.Lock()
+		defer mu.Unlock()
+		if said || e.Op != "acquire" || errors.Is(e.Vote.Err, health.ErrNotAwaited) {
+			return
+		}
+		delete(cannotGrant, e.Vote.Node)
+		if e.Vote.Outcome == distlock.Abstained || e.Vote.Outcome == distlock.Unreachable {
+			cannotGrant[e.Vote.Node] = true
+		}
+		nodes := len(j.conn.Clients)
+		if e.Vote.Outcome == distlock.Abstained && nodes-len(cannotGrant) < majority.Of(nodes) {
+			said = true
+			j.say(fmt.Sprintf("waiting for %s, because new locks pause: %s: %s",
+				output.Quote(j.Key), e.Vote.Server, output.Error(e.Vote.Err)))
+		}
+	}
 }
 
 // warn is the hook for Trace.Warning. A server that cannot support the recovery is no news, and each run is a new process

@@ -63,6 +63,7 @@ a guard is still in use, and writes a "note" instead.
 "just started" says that a server without the key has run for less than 30s.
 "just promoted" says that it has become the master within that time. The
 restart or failover may have lost the key, so its holder may still be at work.
+"pause" says that the recovery delays new locks for that reason.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 
@@ -106,7 +107,7 @@ func status(ctx context.Context, cmd *cli.Command) error {
 	r.addHolders(votes, survey)
 	for i, o := range (<-found)[:len(r.Nodes)] {
 		if r.Locked || r.Nodes[i].State != "free" {
-			o.JustStarted, o.JustPromoted = "", "" // Neither event casts doubt on the state.
+			o.JustStarted, o.JustPromoted, o.Pause = "", "", "" // Neither event casts doubt on the state.
 		}
 		r.Nodes[i].obstacles = o
 	}

@@ -33,6 +33,7 @@ type obstacles struct {
 	Warning  string          `json:"warning,omitempty"` // the failover guard does not protect
 	Note     string          `json:"note,omitempty"`    // about a guard that may be out of use, or cannot be read
 
+	Pause        string `json:"pause,omitempty"`         // the recovery lets no new lock begin
 	JustStarted  string `json:"just_started,omitempty"`  // the server may have lost the key in a restart
 	JustPromoted string `json:"just_promoted,omitempty"` // or in a failover
 }
@@ -76,6 +77,7 @@ func (o obstacles) writeText(w io.Writer, server string) {
 	line("note", o.Note)
 	line("just started", o.JustStarted)
 	line("just promoted", o.JustPromoted)
+	line("pause", o.Pause)
 }
 
 // readObstacles returns those of each server, as far as they can be read. guard is 0 without --failover-guard.
@@ -83,17 +85,18 @@ func readObstacles(
 	ctx context.Context, conn *connect.Conn, t *connect.Target, guard time.Duration, words wording.Glossary,
 ) []obstacles {
 	found := make([]obstacles, len(conn.Clients))
-	bad, started, promoted := make([]string, len(found)), make([]string, len(found)), make([]string, len(found))
+	bad, started, promoted := make([]string, len(found)), make([]time.Duration, len(found)), make([]time.Duration, len(found))
 	var servers sync.WaitGroup
 	for i, client := range conn.Clients {
 		servers.Go(func() { found[i] = obstaclesOf(ctx, client, t, guard, words) })
 		servers.Go(func() { bad[i] = badKey(ctx, client, t, words) })
-		servers.Go(func() { started[i] = justStarted(ctx, client, t) })
-		servers.Go(func() { promoted[i] = justPromoted(ctx, client, t) })
+		servers.Go(func() { started[i] = sinceStart(ctx, client, t) })
+		servers.Go(func() { promoted[i] = sincePromotion(ctx, client, t) })
 	}
 	servers.Wait()
 	for i := range found {
-		found[i].BadKey, found[i].JustStarted, found[i].JustPromoted = bad[i], started[i], promoted[i]
+		found[i].BadKey = bad[i]
+		found[i].addRecentEvents(started[i], promoted[i])
 	}
 	return found
 }
@@ -175,7 +178,7 @@ func (o *obstacles) addReplicas(info string, minReplicas int, hasGuard bool, ifG
 // readInfo returns sections of INFO of the master that has the key, or "" if they do not come in time. Each has a request
 // of its own, because Redis 6 takes only one, and a user may be allowed only some.
 func readInfo(ctx context.Context, client connect.Client, t *connect.Target, sections ...string) string {
-	return inTime(t, func() string {
+	return inTime(t, "", func() string {
 		var info strings.Builder
 		for _, section := range sections {
 			info.WriteString(client.Info(ctx, t.Key, section).Val())
@@ -184,14 +187,14 @@ func readInfo(ctx context.Context, client connect.Client, t *connect.Target, sec
 	})
 }
 
-// inTime returns the result of read, or "" if that takes longer than other requests may.
-func inTime(t *connect.Target, read func() string) string {
-	result := make(chan string, 1)
+// inTime returns the result of read, or fallback if that takes longer than other requests may.
+func inTime[T any](t *connect.Target, fallback T, read func() T) T {
+	result := make(chan T, 1)
 	go func() { result <- read() }() // ends with the client at the latest
 	select {
-	case text := <-result:
-		return text
+	case value := <-result:
+		return value
 	case <-time.After(cmp.Or(retry.TimeoutsOnHungNode*t.Config.NodeTimeout, 5*time.Second)):
-		return ""
+		return fallback
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/node"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/transport"
 )
@@ -22,19 +24,38 @@ const recentStart = 30 * time.Second
 
 var uptimeField = regexp.MustCompile(`(?m)^uptime_in_seconds:(\d{1,9})\s`)
 
-// justStarted returns what to say about a free key on a server that has started recently, and otherwise "". The text is true
-// with and without the recovery, because status cannot know the settings of the holder either.
-func justStarted(ctx context.Context, client connect.Client, t *connect.Target) string {
+// unknownAge is the age of a start or a promotion that status cannot date.
+const unknownAge time.Duration = math.MaxInt64
+
+// addRecentEvents adds what to say about a free key, given the ages of the server's start and of its promotion. The texts are
+// true with and without the recovery, because status cannot know the settings of other processes.
+func (o *obstacles) addRecentEvents(started, promoted time.Duration) {
+	const (
+		mayBeLost = " has lost the key, its holder may still be at work, and may put it back"
+		pause     = "processes with the recovery get no new lock for about %v after a %s"
+	)
+	if started < recentStart {
+		o.JustStarted = fmt.Sprintf("up for %v: if a restart"+mayBeLost, started)
+	}
+	if promoted < recentStart {
+		o.JustPromoted = fmt.Sprintf("noticed %v ago: if the failover"+mayBeLost, promoted.Truncate(time.Second))
+	}
+	switch {
+	case promoted <= recovery.PromotionPause:
+		o.Pause = fmt.Sprintf(pause, recovery.PromotionPause, "failover")
+	case started <= recovery.Pause:
+		o.Pause = fmt.Sprintf(pause, recovery.Pause, "start")
+	}
+}
+
+// sinceStart returns the server's uptime, in whole seconds.
+func sinceStart(ctx context.Context, client connect.Client, t *connect.Target) time.Duration {
 	field := uptimeField.FindStringSubmatch(readInfo(ctx, client, t, "server"))
 	if field == nil {
-		return ""
+		return unknownAge
 	}
 	seconds, _ := strconv.Atoi(field[1])
-	uptime := time.Duration(seconds) * time.Second
-	if uptime >= recentStart {
-		return ""
-	}
-	return fmt.Sprintf("up for %v: if a restart has lost the key, its holder may still be at work, and may put it back", uptime)
+	return time.Duration(seconds) * time.Second
 }
 
 // promotedMaster matches INFO replication of a master that has been a replica, and its replication ID: see lib/promotion.lua.
@@ -46,14 +67,14 @@ const markerAge = `
 local since, time = string.match(redis.call('GET', KEYS[1]) or '', '^promotion %s (%%d+)$'), redis.call('TIME')
 return since and time[1] * 1000 + math.floor(time[2] / 1000) - since`
 
-// justPromoted is like justStarted, for a failover. Only a marker tells when that was. So it looks for the marker of the runs,
+// sincePromotion returns the age of the last failover. Only a marker tells when that was. So it looks for the marker of the runs,
 // which have no prefix, and for that of the programs with the key's prefix.
-func justPromoted(ctx context.Context, client connect.Client, t *connect.Target) string {
+func sincePromotion(ctx context.Context, client connect.Client, t *connect.Target) time.Duration {
 	id := promotedMaster.FindStringSubmatch(readInfo(ctx, client, t, "replication"))
 	if id == nil {
-		return ""
+		return unknownAge
 	}
-	return inTime(t, func() string {
+	return inTime(t, unknownAge, func() time.Duration {
 		n := node.New([]*transport.Client{client.Transport()}, distlock.Config{})[0]
 		defer n.Close()
 		n.Do(ctx, node.Inspect(&backend.InspectRequest{Limits: t.Limits(), Key: t.Key})) // Only a request loads a Cluster's slots.
@@ -64,11 +85,10 @@ func justPromoted(ctx context.Context, client connect.Client, t *connect.Target)
 				age = max(age, time.Duration(ms)*time.Millisecond)
 			}
 		}
-		if age < 0 || age >= recentStart {
-			return ""
+		if age < 0 {
+			return unknownAge
 		}
-		return fmt.Sprintf("noticed %v ago: if the failover has lost the key, its holder may still be at work, and may put it back",
-			age.Truncate(time.Second))
+		return age
 	})
 }
 

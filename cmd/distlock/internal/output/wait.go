@@ -76,6 +76,24 @@ func ReportWait(
 	}
 }
 
+// ReportEachMinute returns a hook for Trace.Attempt that says once a minute that the run still waits. In a log, a long
+// silence looks like a run that hangs.
+func ReportEachMinute(say func(text string)) func(distlock.Event) {
+	began, minutes := time.Now(), time.Duration(0)
+	return func(e distlock.Event) {
+		waited := time.Since(began).Truncate(time.Minute)
+		if e.Err == nil || waited == minutes {
+			return
+		}
+		minutes = waited
+		why := "it is held"
+		if !errors.Is(e.Err, distlock.ErrHeld) {
+			why = "too few servers can grant it"
+		}
+		say(fmt.Sprintf("still waiting for %s after %v, because %s", Quote(e.Key), waited, why))
+	}
+}
+
 // Skipped returns the message for a run whose job has already succeeded. It is for a terminal, where
 // silence and exit code 0 look as if the job had run.
 func Skipped(ctx context.Context, key string, inspect func(context.Context, string) (distlock.Status, error)) string {

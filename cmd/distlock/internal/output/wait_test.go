@@ -77,3 +77,20 @@ func TestASkippedRunNamesTheOwnerAndTheEndOfThePeriodIfTheyAreKnown(t *testing.T
 		require.Equal(t, want, output.Skipped(t.Context(), "job", inspect))
 	}
 }
+
+func TestAVerboseWaitSaysALineEachMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var said []string
+		hook := output.ReportEachMinute(func(text string) { said = append(said, text) })
+		for _, err := range []error{distlock.ErrHeld, distlock.ErrHeld, distlock.ErrUnavailable, nil} {
+			for range 60 {
+				hook(distlock.Event{Key: "job", Err: err})
+				time.Sleep(time.Second)
+			}
+		}
+		require.Equal(t, []string{
+			"still waiting for job after 1m0s, because it is held",
+			"still waiting for job after 2m0s, because too few servers can grant it",
+		}, said)
+	})
+}
