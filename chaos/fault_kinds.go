@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // Kinds returns the default faults of a nemesis: all rows of the matrix, some in several forms.
@@ -28,7 +29,7 @@ func KindsOf(names ...string) ([]Kind, error) {
 	for _, name := range names {
 		i := slices.Index(rows, strings.TrimSpace(name))
 		if i < 0 {
-			return nil, fmt.Errorf("chaos: unknown fault %q; the faults are %s", name, strings.Join(rows, ", "))
+			return nil, fmt.Errorf("chaos: unknown fault %q; the faults are %s", transport.WithoutLogin(name), strings.Join(rows, ", "))
 		}
 		for _, k := range all {
 			if k.Row == history.Row(i) {

@@ -87,3 +87,28 @@ func TestASecretInThePlaceOfAWordIsNotRepeated(t *testing.T) {
 		require.NotContains(t, stdout+stderr, "Zq")
 	}
 }
+
+func TestAPasswordInTheWrongPlaceIsNotRepeated(t *testing.T) {
+	addr := redistest.ClosedAddr(t)
+	requireHidden := func(more ...string) {
+		code, stdout, stderr := inProcess(args("run", "--node", addr, "--key", "k", more)...)
+		require.NotZero(t, code, more)
+		require.NotContains(t, stdout+stderr, "Zq")
+	}
+	for _, secret := range []string{"app:Zq1@" + addr, "app:Zq1 Zq2/Zq3@Zq4@" + addr, "redis://" + addr + "?password=Zq1 Zq2"} {
+		requireHidden("--listen", secret, "--", "go")
+		requireHidden("--guard-prefix", secret, "--", "go")
+		requireHidden("--", secret)
+	}
+	requireHidden("--", "DISTLOCK_PASSWORD=Zq1", "go")
+	requireHidden("--", "redis-cli -a Zq1 ping")
+}
+
+func TestChaosDoesNotRepeatAPasswordInPlaceOfAName(t *testing.T) {
+	for _, flag := range []string{"--faults", "--scenario"} {
+		code, stdout, stderr := inProcess("chaos", flag, "app:Zq1@"+redistest.ClosedAddr(t))
+		require.NotZero(t, code)
+		require.Contains(t, stderr, "unknown")
+		require.NotContains(t, stdout+stderr, "Zq")
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/probes"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 func probeFlags() []cli.Flag {
@@ -33,8 +34,10 @@ func (j *job) parseProbes(cmd *cli.Command) error {
 	j.listen = input.Bare(cmd.String("listen"))
 	j.probes = &probes.Handler{Key: j.Key, Grace: j.grace}
 	_, port, _ := net.SplitHostPort(j.listen)
-	if cmd.IsSet("listen") && port == "" {
-		return exit.Usagef("--listen is %q: give a port after a colon, as in :8081", j.listen)
+	public := transport.WithoutLogin(j.listen)
+	isAddress := port != "" && public == j.listen
+	if cmd.IsSet("listen") && !isAddress {
+		return exit.Usagef("--listen is %q: give a port after a colon, as in :8081", public)
 	}
 	if !cmd.IsSet("liveness-url") {
 		return nil

@@ -139,9 +139,10 @@ func newClient() (redis.UniversalClient, error) {
 		SentinelPassword: os.Getenv("SENTINEL_PASSWORD"),
 		ReadTimeout:      time.Second, // how long a hung server delays a request
 	}
-	for _, address := range options.Addrs {
+	for i, address := range options.Addrs {
 		if host, _, _ := net.SplitHostPort(address); host == "" { // go-redis would take this machine
-			return nil, fmt.Errorf("-redis has %q, which is not host:port: look for a variable that is not set", address)
+			// The error omits the address, which may be a URL with a password.
+			return nil, fmt.Errorf("address %d of -redis is not host:port: look for a variable that is not set", i+1)
 		}
 	}
 	if *caFile != "" {

@@ -90,7 +90,7 @@ func (s *scan) scanMaster(ctx context.Context, master transport.Server) Reply {
 		switch {
 		case reply.Outcome != backend.Granted:
 			if s.node.client.IsSharded() {
-				reply.Err = fmt.Errorf("SCAN on %s: %w", master.Addr(), reply.Err)
+				reply.Err = fmt.Errorf("SCAN on %s: %w", transport.WithoutLogin(master.Addr()), reply.Err)
 			}
 			return reply
 		case p.pattern != wanted && pattern != plain:

@@ -38,7 +38,7 @@ func shardsOf(ring *redis.Ring) ([]Server, error) {
 	down := slices.DeleteFunc(slices.Sorted(maps.Values(addrs)), func(addr string) bool {
 		return slices.ContainsFunc(up, func(s Server) bool { return s.Addr() == addr })
 	})
-	return nil, fmt.Errorf("shards of the Ring are down: %v", down)
+	return nil, fmt.Errorf("shards of the Ring are down: %v", withoutLogins(down))
 }
 
 // mastersOf returns the masters that own slots, and those without slots that are online: they may

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,21 +22,51 @@ func (t *topology) ServerName(s Server) string {
 		return *t.master.description.Load()
 	}
 	if s != nil {
-		return s.Addr()
+		return WithoutLogin(s.Addr())
 	}
 	switch inner := t.inner.(type) {
 	case *redis.Client:
-		return inner.Options().Addr
+		return WithoutLogin(inner.Options().Addr)
 	case *redis.Ring:
-		return "the Ring of " + strings.Join(slices.Sorted(maps.Values(inner.Options().Addrs)), ", ")
+		return "the Ring of " + strings.Join(withoutLogins(slices.Sorted(maps.Values(inner.Options().Addrs))), ", ")
 	case *redis.ClusterClient:
 		if addrs := inner.Options().Addrs; len(addrs) > 0 {
-			return "the Cluster at " + strings.Join(addrs, ", ")
+			return "the Cluster at " + strings.Join(withoutLogins(addrs), ", ")
 		} else if t.usesSentinels {
 			return UnknownMaster
 		}
 	}
 	return ""
+}
+
+var (
+	// passwordOption matches a password in a URL's options or in a connection string. Nothing tells where it ends.
+	passwordOption = regexp.MustCompile(`(?is)(password=).*`)
+
+	// loginOfAddr ends at the last "@", because users forget to encode the characters of a password.
+	loginOfAddr = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
+)
+
+// WithoutLogin returns an address as messages may show it. A program may have put a URL or user:password@host where go-redis
+// expects host:port. Such a client is not refused, because its own Dialer may understand the address, and a quorum or a
+// Cluster works with one bad address.
+func WithoutLogin(addr string) string {
+	if !strings.ContainsAny(addr, "@=") { // Each vote comes here.
+		return addr
+	}
+	addr = passwordOption.ReplaceAllString(addr, "$1***")
+	isPath := strings.IndexAny(addr, "/.@") == 0 // of a socket
+	if isPath && !strings.Contains(addr, ":") {
+		return addr
+	}
+	return loginOfAddr.ReplaceAllString(addr, "$1***@")
+}
+
+func withoutLogins(addrs []string) (public []string) {
+	for _, addr := range addrs {
+		public = append(public, WithoutLogin(addr))
+	}
+	return public
 }
 
 // UnknownMaster is the ServerName of a master behind Sentinels whose name and address are not known.

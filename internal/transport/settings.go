@@ -14,7 +14,7 @@ import (
 type Settings struct {
 	ReadTimeout, DialTimeout time.Duration // not positive if the client has none
 	Login                    Login
-	Seeds                    []string // of a Cluster: the addresses that the program has given
+	Seeds                    []string // of a Cluster: the addresses that the program has given, as messages may show them
 
 	UsesSentinels bool // also for the client of redis.NewFailoverClusterClient, whose Kind is Cluster
 	HasOwnSlots   bool // a function of the client, and not the Cluster, says which master has a slot
@@ -58,7 +58,7 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 		return Cluster, Settings{
 			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
 			Login:         Login{isFetched, o.CredentialsProvider, o.Username},
-			UsesSentinels: isOfSentinels(o), HasOwnSlots: o.ClusterSlots != nil, Seeds: o.Addrs,
+			UsesSentinels: isOfSentinels(o), HasOwnSlots: o.ClusterSlots != nil, Seeds: withoutLogins(o.Addrs),
 			SelectsDB:     isOfSentinels(o), // its options do not show the DB
 			ReadsReplicas: o.ReadOnly, HasName: o.ClientName != "", HasCache: hasCache(o),
 		}

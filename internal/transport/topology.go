@@ -170,7 +170,7 @@ func shardOf(ring *redis.Ring, key string) (Server, error) {
 	}
 	name := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs))).Get(scripts.HashTag(key))
 	if client.Options().Addr != o.Addrs[name] {
-		return nil, &ShardDownError{name, o.Addrs[name]}
+		return nil, &ShardDownError{WithoutLogin(name), WithoutLogin(o.Addrs[name])}
 	}
 	return server{client}, nil
 }
@@ -179,7 +179,8 @@ func shardOf(ring *redis.Ring, key string) (Server, error) {
 func (t *topology) Shards() (addrs []string, addrOf func(key string) string) {
 	o := t.inner.(*redis.Ring).Options()
 	hash := o.NewConsistentHash(slices.Sorted(maps.Keys(o.Addrs)))
-	return slices.Collect(maps.Values(o.Addrs)), func(key string) string { return o.Addrs[hash.Get(scripts.HashTag(key))] }
+	shardOf := func(key string) string { return WithoutLogin(o.Addrs[hash.Get(scripts.HashTag(key))]) }
+	return withoutLogins(slices.Collect(maps.Values(o.Addrs))), shardOf
 }
 
 // A ShardDownError says that a Ring has taken out the shard of a key.

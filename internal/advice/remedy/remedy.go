@@ -68,7 +68,7 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 
 // Explain adds to an error what to do about it. key is the lock's.
 func Explain(err error, c *transport.Client, key string, role Role) error {
-	if echoedLogin.MatchString(err.Error()) {
+	if text := err.Error(); WithoutPassword(text) != text {
 		err = censored{err}
 	}
 	if remedy := For(err, c, key).WithRole(role); !remedy.IsZero() {
@@ -77,16 +77,34 @@ func Explain(err error, c *transport.Client, key string, role Role) error {
 	return err
 }
 
-// echoedLogin matches the answer of a server or a proxy that does not know a command with a password.
-var echoedLogin = regexp.MustCompile("(?is)(unknown command ['`](?:auth|hello)['`]), with args .*")
+// addressFollows matches the text before a bad address in an error of package net, and the start of a URL in any error.
+// The errors are searched, because go-redis does not tell the addresses of Sentinels.
+const addressFollows = `dial \w+: (?:address|lookup) |(?:redis|valkey|unix)s?://`
 
-// WithoutPassword returns the text of an error without a password that the server has repeated.
-func WithoutPassword(text string) string { return echoedLogin.ReplaceAllString(text, "$1") }
+var (
+	// echoedLogin matches the answer of a server or a proxy that does not know a command with a password.
+	echoedLogin = regexp.MustCompile("(?is)(unknown command ['`](?:auth|hello)['`]), with args .*")
 
-type censored struct{ error }
+	// A password may have any character, so these match as much as they can: see [transport.WithoutLogin].
+	passwordInAddress = regexp.MustCompile(`(?is)((?:` + addressFollows + `).*?password=).*`)
+	loginInAddress    = regexp.MustCompile(`(?is)(` + addressFollows + `).*@`)
+)
 
-func (e censored) Error() string { return WithoutPassword(e.error.Error()) }
-func (e censored) Unwrap() error { return e.error }
+// WithoutPassword returns the text of an error without a password that the server has repeated, or that the program has put
+// into an address.
+func WithoutPassword(text string) string {
+	if strings.ContainsAny(text, "@=") {
+		text = loginInAddress.ReplaceAllString(passwordInAddress.ReplaceAllString(text, "$1***"), "$1***@")
+	}
+	return echoedLogin.ReplaceAllString(text, "$1")
+}
+
+// A censored error matches what its cause matches. It has no Unwrap, because error trackers print each error of a chain.
+type censored struct{ cause error }
+
+func (e censored) Error() string        { return WithoutPassword(e.cause.Error()) }
+func (e censored) Is(target error) bool { return errors.Is(e.cause, target) }
+func (e censored) As(target any) bool   { return errors.As(e.cause, target) }
 
 // Split returns the remedy that an error has, if any, and the error without it.
 func Split(err error) (remedy Remedy, bare error) {

@@ -166,6 +166,7 @@ var poolInUse = say("the program uses all connections of the client, or the serv
 
 // causeRemedies are for errors that also explain a timeout.
 var causeRemedies = []rule{
+	{"***", say("the client's address has a login, which is hidden here: give host:port, or read a URL with redis.ParseURL")},
 	{"connection refused", down("the address")},
 	{"no such host", say("check the host name in the client's address")},
 	{"no such file or directory", down("the path of its socket")},

@@ -28,6 +28,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/chaos/server"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A scenario is a named schedule. play describes its fault first, and then ends the play.
@@ -79,7 +80,7 @@ func Validate(names []string) error {
 	all := Names()
 	for _, name := range names {
 		if !slices.Contains(all, name) {
-			return fmt.Errorf("chaos: unknown scenario %q; the scenarios are %s", name, strings.Join(all, ", "))
+			return fmt.Errorf("chaos: unknown scenario %q; the scenarios are %s", transport.WithoutLogin(name), strings.Join(all, ", "))
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A Go program keeps the marker of its failover guard under its KeyPrefix, but --key has the whole name. Each marker
@@ -32,7 +33,8 @@ func (t *Target) ParseGuard(cmd *cli.Command) error {
 		t.GuardPrefix = t.UsualPrefix()
 	}
 	if !strings.HasPrefix(t.Key, t.GuardPrefix) {
-		return exit.Usagef("--key does not begin with --guard-prefix %s: give the whole key", output.Quote(t.GuardPrefix))
+		return exit.Usagef("--key does not begin with --guard-prefix %s: give the whole key",
+			output.Quote(transport.WithoutLogin(t.GuardPrefix)))
 	}
 	return nil
 }

@@ -14,12 +14,15 @@ import (
 // because users forget to encode characters of a password.
 var credentials = regexp.MustCompile(`(?s)://.*@`)
 
+// passwordOption matches the rest of a line after "password=", unless a space or the "..." of advice follows.
+var passwordOption = regexp.MustCompile(`(?i)(password=)\.{0,2}[^\s.].*`)
+
 // exampleLogin is the login of the URLs in advice.
 const exampleLogin = "://:password@"
 
-// withoutCredentials masks the logins of URLs, except for exampleLogin.
+// withoutCredentials masks each passwordOption, and the logins of URLs except for exampleLogin.
 func withoutCredentials(text string) string {
-	parts := strings.Split(text, exampleLogin)
+	parts := strings.Split(passwordOption.ReplaceAllString(text, "$1***"), exampleLogin)
 	for i, part := range parts {
 		parts[i] = credentials.ReplaceAllString(part, "://***@")
 	}

@@ -8,11 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A firstLine is the beginning of a program's file, with its line end. It decides how the system
@@ -156,8 +159,13 @@ func startError(name, path string, err error) error {
 		hint = "\nthe first argument after -- is the name of a program, and no shell reads it: " +
 			"for a command line, use -- sh -c 'COMMAND LINE'"
 	}
-	return exit.Errorf(code, "cannot run the command: %v%s", err, hint)
+	public := arguments.ReplaceAllString(transport.WithoutLogin(name), "$1...")
+	text := strings.NewReplacer(strconv.Quote(name), strconv.Quote(public), name, public).Replace(err.Error())
+	return exit.Errorf(code, "cannot run the command: %s%s", text, hint)
 }
+
+// arguments matches the part of a command line or an assignment that may have a password, as in "redis-cli -a secret".
+var arguments = regexp.MustCompile(`(?s)(\s-|=).*`)
 
 // failureHint returns a likely reason why the program at path has started and failed, or "". After
 // "#!/usr/bin/env sh" or "#!/bin/sh -e", the carriage return reaches the interpreter as a part of its
