@@ -37,3 +37,8 @@ func TestRedisRefusesALateWrite(t *testing.T) {
 	require.NoError(t, restock(t.Context(), locker, server.Client(), 2))
 	require.Equal(t, "7", server.Do("HGET", "stock", "count"))
 }
+
+func TestRedisRefusesAWriteWithoutAFencingToken(t *testing.T) {
+	locker := newLocker(t, distlock.Config{NoFencing: true})
+	require.ErrorContains(t, restock(t.Context(), locker, redistest.Start(t).Client(), 1), "NOFENCE")
+}

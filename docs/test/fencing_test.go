@@ -67,6 +67,8 @@ func statements(t *testing.T, page string) []string {
 func TestTheDatabaseRefusesALateWrite(t *testing.T) {
 	db, statements := account(t)
 	open, read, write := statements[0], statements[1], statements[2]
+	require.Error(t, update(t.Context(), db, open, 0), "0 is no fencing token")
+	require.Error(t, update(t.Context(), db, write, 50, 0))
 	require.NoError(t, update(t.Context(), db, open, 33))
 	require.NoError(t, update(t.Context(), db, open, 34))
 	require.Error(t, update(t.Context(), db, open, 33))
@@ -77,8 +79,11 @@ func TestTheDatabaseRefusesALateWrite(t *testing.T) {
 	require.Equal(t, 150, balance)
 }
 
-// fencedSet writes a fencing token and the given fields to a hash. It fails if the hash has a larger token.
+// fencedSet writes a fencing token and the given fields to a hash. It fails if the token is 0, or the hash has a larger one.
 var fencedSet = redis.NewScript(`
+if tonumber(ARGV[1]) <= 0 then
+	return redis.error_reply("NOFENCE the writer has no fencing token")
+end
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
 	return redis.error_reply("STALE a later owner has begun")
 end

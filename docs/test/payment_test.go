@@ -20,9 +20,9 @@ func pay(
 		fence := distlock.FromContext(ctx).FencingToken()
 		var amount int64
 		var paid bool
-		err := db.QueryRowContext(ctx, "UPDATE payment SET fence = $1 WHERE id = $2 AND fence <= $1 RETURNING amount, paid",
+		err := db.QueryRowContext(ctx, "UPDATE payment SET fence = $1 WHERE id = $2 AND fence <= $1 AND $1 > 0 RETURNING amount, paid",
 			fence, id).Scan(&amount, &paid)
-		if err != nil || paid { // sql.ErrNoRows: a later owner has begun
+		if err != nil || paid { // sql.ErrNoRows: a later owner has begun, or fence is 0
 			return err
 		}
 		if err := transfer(ctx, id, amount); err != nil {
@@ -71,5 +71,11 @@ func TestAPausedWorkerPaysNothing(t *testing.T) {
 	_, err = db.Exec("UPDATE payment SET paid = FALSE, fence = fence + 1000000000")
 	require.NoError(t, err)
 	err = pay(t.Context(), locker, db, "42", func(context.Context, string, int64) error { t.Error("it pays"); return nil })
+	require.ErrorIs(t, err, sql.ErrNoRows)
+}
+
+func TestAWorkerWithoutAFencingTokenPaysNothing(t *testing.T) {
+	locker := newLocker(t, distlock.Config{NoFencing: true})
+	err := pay(t.Context(), locker, payments(t), "42", func(context.Context, string, int64) error { t.Error("it pays"); return nil })
 	require.ErrorIs(t, err, sql.ErrNoRows)
 }
