@@ -105,3 +105,21 @@ func (r leaderRecipe) playCheck(t *testing.T) {
 	require.NotContains(t, string(output), "ACL SETUSER", "the user lacks a permission")
 	t.Logf("%s", output)
 }
+
+func TestNoACLRuleLetsItsUserPublishToTheSentinels(t *testing.T) {
+	t.Parallel()
+	server := redistest.Start(t)
+	if server.Try("ACL", "SETUSER", "other", "(+get)") != nil {
+		t.Skip("Redis 6 has no selectors")
+	}
+	ofKubernetes := []any{"ACL", "SETUSER", "app", "on"}
+	for _, word := range wordsOfBlock(t, "~myapp:") {
+		ofKubernetes = append(ofKubernetes, word)
+	}
+	for _, rule := range [][]any{aclRule(t), ofKubernetes} {
+		server.Do("ACL", "DELUSER", "app")
+		server.Do(rule...)
+		require.Equal(t, "OK", server.Do("ACL", "DRYRUN", "app", "PSUBSCRIBE", "__sentinel__:hello"))
+		require.NotEqual(t, "OK", server.Do("ACL", "DRYRUN", "app", "PUBLISH", "__sentinel__:hello", "false"))
+	}
+}

@@ -54,9 +54,18 @@ func aclRule(t *testing.T) []any {
 	return command
 }
 
+// aclRuleFor returns aclRule, with the changes that operating.md names if the server is Redis 6.
+func aclRuleFor(t *testing.T, server *redistest.Server) []any {
+	if server.Try("ACL", "SETUSER", "other", "(+get)") == nil {
+		return aclRule(t)
+	}
+	hasChannel := func(word any) bool { return strings.ContainsAny(word.(string), "(&") }
+	return append(slices.DeleteFunc(aclRule(t), hasChannel), "+psubscribe")
+}
+
 func testPermissions(t *testing.T, servers []*redistest.Server, newClient func() redis.UniversalClient) {
 	for _, server := range servers {
-		server.Do(aclRule(t)...)
+		server.Do(aclRuleFor(t, server)...)
 		server.ForgetRequests() // the PING that waited for the server
 	}
 	locker := func() *distlock.Locker {
@@ -118,24 +127,14 @@ func TestTheACLRuleLetsALockerHearTheSentinelsOfAPromotedMaster(t *testing.T) {
 	master.Do("REPLICAOF", "NO", "ONE")
 	servers[1].Follow(master)
 	redistest.StartSentinels(t, 1, master, time.Hour)
-	variants := [][]any{aclRule(t)}
-	if master.Try("ACL", "SETUSER", "other", "(+get)") == nil { // Redis 6 has no selectors.
-		const selector = "(+psubscribe &__sentinel__:hello)"
-		require.Contains(t, read(t, manual("operating.md")), selector)
-		rule := slices.DeleteFunc(aclRule(t), func(word any) bool { return word == "+psubscribe" || word == "&__sentinel__:hello" })
-		variants = append(variants, append(rule, selector))
-	}
-	for _, rule := range variants {
-		master.Do("ACL", "DELUSER", "app")
-		master.Do(rule...)
-		client := redis.NewClient(&redis.Options{Addr: master.Addr(), Username: "app", Password: "secret"})
-		locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", TTL: time.Hour, NodeTimeout: 10 * time.Second})
-		require.NoError(t, err)
-		held, err := locker.WaitForLock(t.Context(), "job", time.Minute)
-		require.NoError(t, err)
-		master.Await(func() bool { return master.Do("PUBSUB", "NUMPAT") == int64(1) })
-		require.NoError(t, errors.Join(held.Release(t.Context()), locker.Close(), client.Close()))
-	}
+	master.Do(aclRuleFor(t, master)...)
+	client := redis.NewClient(&redis.Options{Addr: master.Addr(), Username: "app", Password: "secret"})
+	locker, err := single.New(client, distlock.Config{KeyPrefix: "myapp:", TTL: time.Hour, NodeTimeout: 10 * time.Second})
+	require.NoError(t, err)
+	held, err := locker.WaitForLock(t.Context(), "job", time.Minute)
+	require.NoError(t, err)
+	master.Await(func() bool { return master.Do("PUBSUB", "NUMPAT") == int64(1) })
+	require.NoError(t, errors.Join(held.Release(t.Context()), locker.Close(), client.Close()))
 	require.Equal(t, int64(1), master.Do("EXISTS", "myapp:{0}:distlock:promotion"))
 	requireNothingDenied(t, master)
 }

@@ -83,7 +83,7 @@ func (g Grant) Remedy(key string, common int) string {
 		words = append(words, "&"+scripts.ChannelPrefix+"*")
 	}
 	if g.Channels && g.Sentinels {
-		words = append(words, "&"+helloChannel)
+		words = append(words, "(+psubscribe &"+helloChannel+")") // A plain pattern would let the user mislead the Sentinels.
 	}
 	text := "grant the permissions: ACL SETUSER"
 	if g.databases {
@@ -92,6 +92,9 @@ func (g Grant) Remedy(key string, common int) string {
 	}
 	for _, command := range g.allCommands() {
 		words = append(words, "+"+command)
+	}
+	if g.Channels && g.Sentinels {
+		text = "and on Redis 6 with &" + helloChannel + " for the part in parentheses, " + text
 	}
 	if g.Channels {
 		text = "leaving out patterns that the user's ~* or &* covers, " + text

@@ -31,7 +31,7 @@ func NoMarker(refusal string) error {
 // matches errors.ErrUnsupported.
 func NoVerdict(refusal string) error {
 	return wording.Errorf(errors.ErrUnsupported, "a master that is cut off and replaced goes on granting locks: %s (behind Sentinel, "+
-		"allow +psubscribe, +pubsub|numsub and &__sentinel__:hello; on a Cluster, allow +cluster|nodes)", refusal)
+		"allow +pubsub|numsub and the selector (+psubscribe &__sentinel__:hello); on a Cluster, allow +cluster|nodes)", refusal)
 }
 
 // Evicts returns the warning about a server that evicts keys under the given policy. It matches health.ErrEvicts.

@@ -108,7 +108,12 @@ func TestCheckTellsAUserWhoCannotSeeThatTheMasterIsReplaced(t *testing.T) {
 		requireFindingOf(t, findings, distlock.Risky, oldMasterGoesOn)
 
 		_, line, _ := strings.Cut(f.Remedy, "ACL SETUSER ")
-		setUser(line)
+		if master.Try("ACL", "SETUSER", "other", "(+get)") != nil { // Redis 6 has no selectors.
+			setUser(strings.NewReplacer("(+psubscribe ", "", ")", "").Replace(line))
+		} else {
+			setUser(line)
+			require.NotEqual(t, "OK", master.Do("ACL", "DRYRUN", "app", "PUBLISH", "__sentinel__:hello", "false"))
+		}
 		require.NotContains(t, fmt.Sprint(check(t, checkConfig, closedAfterCheck(t, connect()))), oldMasterGoesOn)
 	}
 	t.Run("Sentinel", func(t *testing.T) {
