@@ -286,7 +286,7 @@ func ExampleHandle_FencingToken() {
 	// The resource. In a database, compare the column in the UPDATE statement.
 	var highest int64
 	write := func(token int64, name string) {
-		if token < highest {
+		if token <= 0 || token < highest { // 0 is no fencing token
 			fmt.Println(name, "refused: stale token")
 			return
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lilith/distlock/internal/chaos/server"
 	"github.com/lilith/distlock/internal/rig/redisserver"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // StartEmbedded starts n miniredis servers in this process. Close the cluster after use.
@@ -154,7 +155,7 @@ func startCluster(n int, o ClusterOptions, make func(i int) (server.Server, erro
 		}
 		name := ""
 		if existing, ok := s.(*server.Existing); ok && o.serverNames {
-			name = existing.Login.Addr
+			name = transport.WithoutLogin(existing.Login.Addr)
 		}
 		var node *node
 		if node, err = newNode(ctx, name, s, c.trusted); err == nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/internal/chaos/scenario"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // A deployment is a set of nodes that a call of Run tests, with what has come of that so far.
@@ -56,7 +57,7 @@ func (d *deployment) earlyReport(stopped string) *report.Report {
 	for i := range d.o.Nodes {
 		name := "node " + strconv.Itoa(i)
 		if i < len(d.o.logins) {
-			name = d.o.logins[i].Addr
+			name = transport.WithoutLogin(d.o.logins[i].Addr)
 		}
 		r.Nodes = append(r.Nodes, name)
 	}

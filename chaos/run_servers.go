@@ -95,8 +95,9 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 		defer clients[0].Close()
 	}
 	for i, node := range clients {
-		if err := c.learn(ctx, node, o.logins[i].Addr, cfg.KeyPrefix+"probe", words); err != nil {
-			return c, fmt.Errorf("chaos: %s: %w", o.logins[i].Addr, err)
+		addr := transport.WithoutLogin(o.logins[i].Addr)
+		if err := c.learn(ctx, node, addr, cfg.KeyPrefix+"probe", words); err != nil {
+			return c, fmt.Errorf("chaos: %s: %w", addr, err)
 		}
 	}
 	return c, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/advice/remedy"
 	"github.com/lilith/distlock/internal/transport"
 )
 
@@ -35,7 +36,7 @@ func masterOf(ctx context.Context, client redis.UniversalClient, prefix string) 
 	o := master.Options()
 	conn, err := o.Dialer(ctx, o.Network, o.Addr)
 	if err != nil {
-		return nil, "", err
+		return nil, "", remedy.Censor(err, transport.Of(master))
 	}
 	defer conn.Close()
 	login := &redis.Options{Network: o.Network, Addr: o.Addr, Dialer: o.Dialer, Username: o.Username, Password: o.Password, DB: o.DB}

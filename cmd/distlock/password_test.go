@@ -106,7 +106,7 @@ func TestAPasswordInTheWrongPlaceIsNotRepeated(t *testing.T) {
 
 func TestChaosDoesNotRepeatAPasswordInPlaceOfAName(t *testing.T) {
 	for _, flag := range []string{"--faults", "--scenario"} {
-		code, stdout, stderr := inProcess("chaos", flag, "app:Zq1@"+redistest.ClosedAddr(t))
+		code, stdout, stderr := inProcess("chaos", flag, "redis://app:Zq1,Zq2@"+redistest.ClosedAddr(t))
 		require.NotZero(t, code)
 		require.Contains(t, stderr, "unknown")
 		require.NotContains(t, stdout+stderr, "Zq")

@@ -55,6 +55,7 @@ type job struct {
 	stopWaiting context.CancelFunc
 
 	innerSkipped bool // a run inside the command has skipped its work: see skipFileEnv
+	isCompleted  bool // the key has refused this run because its job has succeeded, which is no such skip
 }
 
 // run acquires the lock, runs the command, and releases the lock. Its error has the exit code of
@@ -126,7 +127,7 @@ func (j *job) refused(err error) error {
 	if j.quiet {
 		held.Text = ""
 	}
-	if held.Code == 0 {
+	if held.Code == 0 && !j.isCompleted {
 		return reportSkip(held)
 	}
 	return held
@@ -203,6 +204,7 @@ func (waitOver) Unwrap() error   { return context.DeadlineExceeded }
 
 // acquireError is [exit.FromLock], with advice.
 func (j *job) acquireError(err error) error {
+	j.isCompleted = errors.Is(err, distlock.ErrCompleted)
 	failure := exit.FromLock(err)
 	if e, ok := errors.AsType[*exit.Error](failure); ok {
 		e.Text += j.adviceFor(err)

@@ -113,7 +113,7 @@ const skipFileEnv = "DISTLOCK_SKIP_FILE"
 
 // watchForSkips adds skipFileEnv to the command's environment. The result is to be called once, after the command has ended.
 func (j *job) watchForSkips() (hasSkipped func() bool) {
-	name := filepath.Join(os.TempDir(), "distlock-skip-"+rand.Text())
+	name, _ := filepath.Abs(filepath.Join(os.TempDir(), "distlock-skip-"+rand.Text())) // The command may change its directory.
 	j.command.Env = append(j.command.Env, skipFileEnv+"="+name)
 	return func() bool {
 		_, err := os.Lstat(name)

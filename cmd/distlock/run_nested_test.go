@@ -172,3 +172,12 @@ func TestAnInnerRunThatCannotReportItsSkipFails(t *testing.T) {
 	require.Contains(t, stderr, "TMPDIR")
 	require.False(t, nodes[0].Exists("outer"))
 }
+
+func TestAnInnerRunThatFindsItsJobDoneIsNoSkip(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 1)
+	startSession(t, "env", nest(nodes, "--once 1h")...).endsWith(0)
+	stdout, _ := startSession(t, "env", nest(nodes, "--key outer --once 1h", "--quiet --held-code 0")...).endsWith(0)
+	require.Empty(t, stdout)
+	require.True(t, nodes[0].Exists("outer"))
+}

@@ -227,7 +227,8 @@ func TestTheLockIsReleasedIfTheCommandCannotStart(t *testing.T) {
 		write("no-program", "\x7fELF, not", 0o700):                           exit.CannotRun,
 		write("no-permission", "#!/bin/sh\n", 0o600):                         exit.CannotRun,
 		write("no-interpreter", "#!"+filepath.Join(dir, "none")+"\n", 0o700): exit.NotFound,
-		filepath.Join(dir, "no-file"):                                        exit.NotFound,
+		filepath.Join(dir, "dt=2024", "no-file"):                             exit.NotFound,
+		"node_modules/@scope/none":                                           exit.NotFound,
 		dir:                                                                  exit.CannotRun,
 	} {
 		t.Run(filepath.Base(path), func(t *testing.T) {

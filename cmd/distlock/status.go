@@ -63,7 +63,8 @@ a guard is still in use, and writes a "note" instead.
 "just started" says that a server without the key has run for less than 30s.
 "just promoted" says that it has become the master within that time. The
 restart or failover may have lost the key, so its holder may still be at work.
-"pause" says that the recovery delays new locks for that reason.
+"pause" says that the recovery delays new locks for that reason. A process that
+has seen the holder of a lost key also waits, for about a TTL, and logs why.
 status only reads, so it starts no guard, and does not notice a server that is
 full or read-only. distlock check does, because it takes a trial lock.
 

@@ -39,27 +39,43 @@ func (t *topology) ServerName(s Server) string {
 	return ""
 }
 
+// PasswordOption is the pattern for what precedes a password in a URL's options or in a connection string.
+const PasswordOption = `(?i:password=|[?&,;](?:passwd|pass|pwd|auth)=)`
+
 var (
-	// passwordOption matches a password in a URL's options or in a connection string. Nothing tells where it ends.
-	passwordOption = regexp.MustCompile(`(?is)(password=).*`)
+	passwordOption = regexp.MustCompile(`(?s)(` + PasswordOption + `).*`) // Nothing tells where the password ends.
 
 	// loginOfAddr ends at the last "@", because users forget to encode the characters of a password.
 	loginOfAddr = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
+
+	// cutLogin matches a URL whose port is no number, as when a list was split at a comma in the password.
+	cutLogin = regexp.MustCompile(`(?s)^(\w+://)[^/@[]*:\d*[^\d/?,@][^@]*$`)
 )
 
 // WithoutLogin returns an address as messages may show it. A program may have put a URL or user:password@host where go-redis
 // expects host:port. Such a client is not refused, because its own Dialer may understand the address, and a quorum or a
 // Cluster works with one bad address.
 func WithoutLogin(addr string) string {
-	if !strings.ContainsAny(addr, "@=") { // Each vote comes here.
+	if !strings.ContainsAny(addr, "@=") && !strings.Contains(addr, "://") { // Each vote comes here.
 		return addr
 	}
-	addr = passwordOption.ReplaceAllString(addr, "$1***")
+	addr = passwordOption.ReplaceAllString(cutLogin.ReplaceAllString(addr, "$1***"), "$1***")
 	isPath := strings.IndexAny(addr, "/.@") == 0 // of a socket
 	if isPath && !strings.Contains(addr, ":") {
 		return addr
 	}
 	return loginOfAddr.ReplaceAllString(addr, "$1***@")
+}
+
+// WithoutLogins returns a text, such as the error of the program's own Dialer, with each address of the client as
+// [WithoutLogin] shows it.
+func (s *Settings) WithoutLogins(text string) string {
+	for _, addr := range s.addrs {
+		if public := WithoutLogin(addr); public != addr {
+			text = strings.ReplaceAll(text, addr, public)
+		}
+	}
+	return text
 }
 
 func withoutLogins(addrs []string) (public []string) {

@@ -2,8 +2,10 @@ package transport
 
 import (
 	"cmp"
+	"maps"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +24,8 @@ type Settings struct {
 
 	// These make the client send further commands on a new connection.
 	SelectsDB, ReadsReplicas, HasName, HasCache bool
+
+	addrs []string // as the program has given them, so they may have a password; go-redis hides those of Sentinels
 }
 
 // A Login says where the name of a client's user comes from, in the order in which go-redis prefers the sources.
@@ -45,7 +49,7 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 		s := Settings{
 			ReadTimeout: o.ReadTimeout, DialTimeout: o.DialTimeout, UsesTLS: o.TLSConfig != nil,
 			Login:     Login{isFetched, o.CredentialsProvider, o.Username},
-			SelectsDB: o.DB != 0, HasName: o.ClientName != "", HasCache: hasCache(o),
+			SelectsDB: o.DB != 0, HasName: o.ClientName != "", HasCache: hasCache(o), addrs: []string{o.Addr},
 		}
 		if o.Addr == SentinelAddr {
 			s.UsesSentinels = true
@@ -60,7 +64,7 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 			Login:         Login{isFetched, o.CredentialsProvider, o.Username},
 			UsesSentinels: isOfSentinels(o), HasOwnSlots: o.ClusterSlots != nil, Seeds: withoutLogins(o.Addrs),
 			SelectsDB:     isOfSentinels(o), // its options do not show the DB
-			ReadsReplicas: o.ReadOnly, HasName: o.ClientName != "", HasCache: hasCache(o),
+			ReadsReplicas: o.ReadOnly, HasName: o.ClientName != "", HasCache: hasCache(o), addrs: o.Addrs,
 		}
 	case *redis.Ring:
 		o := client.Options() // A Ring leaves the defaults to its shards.
@@ -68,7 +72,7 @@ func settingsOf(client redis.UniversalClient) (Kind, Settings) {
 		return Ring, Settings{
 			ReadTimeout: cmp.Or(o.ReadTimeout, defaultReadTimeout),
 			Login:       Login{isFetched, o.CredentialsProvider, o.Username},
-			SelectsDB:   o.DB != 0, HasName: o.ClientName != "",
+			SelectsDB:   o.DB != 0, HasName: o.ClientName != "", addrs: slices.Collect(maps.Values(o.Addrs)),
 		}
 	}
 	if isExperimental(reflect.TypeOf(client), multiDBClient) {

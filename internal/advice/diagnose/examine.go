@@ -133,7 +133,8 @@ func Examine(ctx context.Context, nodes []*node.Node, cfg distlock.Config, o Opt
 	return r, nil
 }
 
-// withAddresses sets the Server of each finding. A Sentinel client knows its master only after its first request.
+// withAddresses sets the Server of each finding, and hides the passwords in its Problem. A Sentinel client knows its master
+// only after its first request.
 func withAddresses(findings []distlock.Finding, nodes []*node.Node) []distlock.Finding {
 	descriptions := make(map[string]string)
 	for _, n := range nodes {
@@ -141,6 +142,9 @@ func withAddresses(findings []distlock.Finding, nodes []*node.Node) []distlock.F
 	}
 	for i, f := range findings {
 		findings[i].Server = cmp.Or(descriptions[f.Node], f.Node)
+		for _, n := range nodes {
+			findings[i].Problem = remedy.WithoutPassword(findings[i].Problem, n.Client())
+		}
 	}
 	return findings
 }
@@ -174,7 +178,7 @@ func (e *examination) report(kind finding.Kind, problem, advice string) {
 // on returns f as a finding about the named node or server.
 func on(name string, f *distlock.Finding) distlock.Finding {
 	named := *f
-	named.Node, named.Problem = name, remedy.WithoutPassword(f.Problem)
+	named.Node = name
 	return named
 }
 

@@ -121,7 +121,7 @@ func (s *settings) whatRemainsOfFailovers() string {
 		return recoveryIsOff + "because INFO hides master_replid"
 	}
 	remains := "; the recovery restores a lock only if its holder reaches the new master within " +
-		recovery.PromotionPause.String() + ", and never a record"
+		recovery.PromotionPause.String() + ", and a record only if its Locker asks again"
 	if s.inQuorum || s.failover.showsDeciders {
 		return remains
 	}

@@ -52,7 +52,7 @@ func (s *settings) whatRemains() string {
 	inTime := "only if its holder reaches the server within " + recovery.Pause.String() + " of its start"
 	if s.server().Kind() == deployment.Quorum && s.info["aof_enabled"] == "0" { // see recovery.Discounted
 		return "; for one TTL, the recovery keeps a node that has restarted empty from completing a second majority, " +
-			"but it restores a lock " + inTime + ", and never a record"
+			"but it restores a lock " + inTime + ", and a record only if its Locker asks again"
 	}
-	return "; the recovery restores a lock " + inTime + ", and never a record"
+	return "; the recovery restores a lock " + inTime + ", and a record only if its Locker asks again"
 }

@@ -117,13 +117,17 @@ func (s *settings) checkHidden() *distlock.Finding {
 	case s.infoErr != nil:
 		kind := finding.InfoRefused
 		if node.IsTransient(s.infoErr) { // An overload is no risk that anybody should accept for good.
-			kind = finding.SettingsUnknown
+			kind = finding.CommandUnanswered
 		}
 		f := unreadable(kind, "its settings", "INFO", s.infoErr, grantOr("info", s.infoErr, byHand))
 		f.Problem += s.andNoRecovery()
 		return f
 	case len(fields) > 0:
-		return finding.SettingsUnknown.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", ")+s.andNoRecovery(), byHand)
+		kind := finding.SettingsUnknown
+		if slices.Contains(fields, "maxmemory_policy") || slices.Contains(fields, "aof_enabled") {
+			kind = finding.LossesUnknown
+		}
+		return kind.New("some settings cannot be read: INFO hides "+strings.Join(fields, ", ")+s.andNoRecovery(), byHand)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (e *examination) findMasters(ctx context.Context) {
 	masters := make(map[int]string, clusterSlots)
 	for _, r := range ranges {
 		for slot := max(r.Start, 0); slot <= min(r.End, clusterSlots-1) && len(r.Nodes) > 0; slot++ {
-			masters[slot] = r.Nodes[0].Addr
+			masters[slot] = transport.WithoutLogin(r.Nodes[0].Addr)
 		}
 	}
 	masterOf := func(key string) string { return masters[scripts.Slot(key)] }

@@ -39,6 +39,7 @@ var (
 	RewriteBug        = define(distlock.Risky, "aof-rewrite-bug")
 	NoRunID           = define(distlock.Risky, "no-run-id")
 	InfoRefused       = define(distlock.Risky, "info-refused")
+	LossesUnknown     = define(distlock.Risky, "losses-unknown")
 
 	FailoverLosesLocks   = define(distlock.Risky, "failover-loses-locks")
 	PartlyConfirmed      = define(distlock.Risky, "partly-confirmed")

@@ -68,9 +68,7 @@ func (r Remedy) After(err error, g wording.Glossary) string {
 
 // Explain adds to an error what to do about it. key is the lock's.
 func Explain(err error, c *transport.Client, key string, role Role) error {
-	if text := err.Error(); WithoutPassword(text) != text {
-		err = censored{err}
-	}
+	err = Censor(err, c)
 	if remedy := For(err, c, key).WithRole(role); !remedy.IsZero() {
 		return &Error{err, remedy}
 	}
@@ -86,25 +84,42 @@ var (
 	echoedLogin = regexp.MustCompile("(?is)(unknown command ['`](?:auth|hello)['`]), with args .*")
 
 	// A password may have any character, so these match as much as they can: see [transport.WithoutLogin].
-	passwordInAddress = regexp.MustCompile(`(?is)((?:` + addressFollows + `).*?password=).*`)
+	passwordInAddress = regexp.MustCompile(`(?is)((?:` + addressFollows + `).*?` + transport.PasswordOption + `).*`)
 	loginInAddress    = regexp.MustCompile(`(?is)(` + addressFollows + `).*@`)
+	cutLoginInAddress = regexp.MustCompile(`(address \w+://)[^@]*(: too many colons)`)
 )
 
-// WithoutPassword returns the text of an error without a password that the server has repeated, or that the program has put
-// into an address.
-func WithoutPassword(text string) string {
+// WithoutPassword returns the text of an error of c without a password that the server has repeated, or that the program has
+// put into an address.
+func WithoutPassword(text string, c *transport.Client) string {
+	text = c.Settings.WithoutLogins(text)
 	if strings.ContainsAny(text, "@=") {
 		text = loginInAddress.ReplaceAllString(passwordInAddress.ReplaceAllString(text, "$1***"), "$1***@")
 	}
-	return echoedLogin.ReplaceAllString(text, "$1")
+	return echoedLogin.ReplaceAllString(cutLoginInAddress.ReplaceAllString(text, "$1***$2"), "$1")
+}
+
+// Censor returns an error of c as [WithoutPassword] shows it.
+func Censor(err error, c *transport.Client) error {
+	if text := WithoutPassword(err.Error(), c); text != err.Error() {
+		return &censored{text, err}
+	}
+	return err
 }
 
 // A censored error matches what its cause matches. It has no Unwrap, because error trackers print each error of a chain.
-type censored struct{ cause error }
+type censored struct {
+	text  string
+	cause error
+}
 
-func (e censored) Error() string        { return WithoutPassword(e.cause.Error()) }
-func (e censored) Is(target error) bool { return errors.Is(e.cause, target) }
-func (e censored) As(target any) bool   { return errors.As(e.cause, target) }
+func (e *censored) Error() string { return e.text }
+
+// Is serves [errors.Is].
+func (e *censored) Is(target error) bool { return errors.Is(e.cause, target) }
+
+// As serves [errors.As].
+func (e *censored) As(target any) bool { return errors.As(e.cause, target) }
 
 // Split returns the remedy that an error has, if any, and the error without it.
 func Split(err error) (remedy Remedy, bare error) {

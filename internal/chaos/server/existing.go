@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/lilith/distlock/internal/advice/remedy"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // An Existing server belongs to the user. It is neither stopped nor configured.
@@ -61,7 +64,7 @@ func (f *Existing) Start(ctx context.Context) error {
 	login := *f.Login
 	f.client = redis.NewClient(adminOptions(&login))
 	if err := f.client.Ping(ctx).Err(); err != nil {
-		return fmt.Errorf("%s: %w", f.Login.Addr, err)
+		return fmt.Errorf("%s: %w", transport.WithoutLogin(f.Login.Addr), remedy.Censor(err, transport.Of(f.client)))
 	}
 	return nil
 }

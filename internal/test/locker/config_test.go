@@ -52,6 +52,7 @@ func TestAnInvalidFieldIsNamedWithItsBoundsAndARemedy(t *testing.T) {
 	}{
 		{distlock.Config{TTL: 500 * time.Microsecond}, []string{"Config.TTL", "500µs", "10ms"}},
 		{distlock.Config{TTL: 30}, []string{"Config.TTL", "nanoseconds", "multiply 30 by its unit, such as time.Millisecond"}},
+		{distlock.Config{TTL: 30000}, []string{"Config.TTL", "multiply 30000 by its unit"}},
 		{distlock.Config{TTL: -time.Second}, []string{"Config.TTL", "-1s", "10ms"}},
 		{distlock.Config{TTL: math.MaxInt64}, []string{"Config.TTL", "at most"}},
 		{distlock.Config{TTL: time.Hour, RestartGuard: time.Minute}, []string{"Config.TTL", "1h0m0s", "Config.RestartGuard", "1m0s", "shorten"}},

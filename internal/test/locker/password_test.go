@@ -29,6 +29,15 @@ func TestAPasswordInTheAddressOfAClientIsInNoErrorEventOrFinding(t *testing.T) {
 		"plain": func(addr string) redis.UniversalClient {
 			return redis.NewClient(&redis.Options{Addr: addr, Dialer: dialWithoutDNS, DialerRetries: 1, MaxRetries: -1})
 		},
+		"Unix socket": func(addr string) redis.UniversalClient {
+			return redis.NewClient(&redis.Options{Network: "unix", Addr: addr, DialerRetries: 1, MaxRetries: -1})
+		},
+		"own dialer": func(addr string) redis.UniversalClient {
+			dial := func(_ context.Context, _, addr string) (net.Conn, error) {
+				return nil, fmt.Errorf("no tunnel to %s", addr)
+			}
+			return redis.NewClient(&redis.Options{Addr: addr, Dialer: dial, DialerRetries: 1, MaxRetries: -1})
+		},
 		"Cluster": func(addr string) redis.UniversalClient {
 			return redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr, addr + "/0"}, Dialer: dialWithoutDNS, DialerRetries: 1})
 		},
@@ -48,6 +57,7 @@ func TestAPasswordInTheAddressOfAClientIsInNoErrorEventOrFinding(t *testing.T) {
 			"redis://app:Zq1@" + closed, "rediss://:Zq1@Zq2/Zq3 Zq4: Zq5\n@" + closed, "redis://Zq1@" + host,
 			"app:Zq1 Zq2@" + closed, "app:Zq1/Zq2@" + host, "Zq1@" + closed,
 			closed + ",password=Zq1 Zq2,ssl=True", "redis://app:Zq1@" + closed + "?password=Zq2@Zq3",
+			"redis://" + closed + "?auth=Zq1", "redis://app:Zq1", // The last is what a list with commas leaves of a URL.
 		} {
 			t.Run(fmt.Sprint(kind, i), func(t *testing.T) {
 				t.Parallel()

@@ -29,9 +29,9 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfARestart(t *testing.T) {
 		clients []redis.UniversalClient
 		remains string
 	}{
-		{checkConfig, one, "restores a lock only if its holder reaches the server within 2s of its start, and never a record"},
+		{checkConfig, one, "restores a lock only if its holder reaches the server within 2s of its start, and a record only if its Locker asks again"},
 		{checkConfig, redistest.Clients(servers), "from completing a second majority, but it restores a lock only if"},
-		{checkConfig, replicated, "within 2s of its start, and never a record"},
+		{checkConfig, replicated, "within 2s of its start, and a record only if its Locker asks again"},
 		{without, one, "is off with Config.NoRecovery"},
 		{guarded, replicated, "is off with a guard"},
 	} {
@@ -72,11 +72,11 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfAFailover(t *testing.T) {
 		require.Equal(t, finding.FailoverLosesLocks.ID, f.ID)
 		return f.Problem
 	}
-	require.Regexp(t, "reaches the new master within 4s, and never a record.*"+oldMasterGoesOn, problem(checkConfig))
+	require.Regexp(t, "reaches the new master within 4s, and a record only if its Locker asks again.*"+oldMasterGoesOn, problem(checkConfig))
 
 	redistest.StartSentinels(t, 1, d.masters[0], never) // The client has the master's address, as behind a proxy.
 	awaitSentinel(d.masters[0])
-	require.Regexp(t, "within 4s, and never a record$", problem(checkConfig))
+	require.Regexp(t, "within 4s, and a record only if its Locker asks again$", problem(checkConfig))
 
 	without, unfenced := checkConfig, checkConfig
 	without.NoRecovery, unfenced.NoFencing = true, true

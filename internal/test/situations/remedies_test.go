@@ -65,8 +65,8 @@ var printedRemedies = []struct {
 	{finding.LockRejected, "unknown command", "enable EVAL", faultyCommand("evalsha")},
 
 	{finding.SettingsUnknown, "hides maxmemory", "not full", faultyInfo("maxmemory", "")},
-	{finding.SettingsUnknown, "hides maxmemory_policy", "noeviction", faultyInfo("maxmemory_policy", "")},
-	{finding.SettingsUnknown, "hides aof_enabled", "restart", faultyInfo("aof_enabled", "")},
+	{finding.LossesUnknown, "hides maxmemory_policy", "noeviction", faultyInfo("maxmemory_policy", "")},
+	{finding.LossesUnknown, "hides aof_enabled", "restart", faultyInfo("aof_enabled", "")},
 	{finding.SettingsUnknown, "hides role", "master", faultyInfo("role", "")},
 	{finding.SettingsUnknown, "hides connected_slaves", "MinReplicas", faultyInfo("connected_slaves", "")},
 	{finding.SettingsUnknown, "hides run_id", "same server", faultyTogether(faultyInfo("run_id", ""), (*checkedSite).even)},

@@ -15,6 +15,7 @@ import (
 	"github.com/lilith/distlock/cmd/distlock/internal/input"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // Bounds of --ttl of distlock chaos.
@@ -138,7 +139,7 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 // splitNames returns the names of a list with commas. Quotation marks may stand around the list, or around each name.
 func splitNames(list string) (names []string) {
 	isPadding := func(r rune) bool { return input.IsBlank(r) || strings.ContainsRune(input.QuotationMarks, r) }
-	for name := range strings.SplitSeq(list, ",") {
+	for name := range strings.SplitSeq(transport.WithoutLogin(list), ",") { // A misplaced password may have a comma.
 		names = append(names, strings.TrimFunc(name, isPadding))
 	}
 	return names

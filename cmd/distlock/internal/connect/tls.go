@@ -103,7 +103,10 @@ func (f files) parseCertificate(chainText, keyText string) (certificateFunc, err
 		return nil, errors.New(keyFlag + ": the private key is encrypted: decrypt it, as with openssl pkey")
 	}
 	certificate, err := tls.X509KeyPair([]byte(chain), []byte(key))
-	if err != nil { // cleanPEM has checked the certificates.
+	if err != nil {
+		if isUnsupported(err.Error()) && strings.HasPrefix(err.Error(), "x509:") { // cleanPEM has ruled out other faults of --cert.
+			keyFlag = "--cert"
+		}
 		return nil, errors.New(keyFlag + ": " + strings.TrimPrefix(err.Error(), "tls: "))
 	}
 	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificate, nil }, nil
@@ -117,7 +120,8 @@ func (f *file) cleanPEM(text string) (string, error) {
 	}
 	text = strings.ReplaceAll(text, input.ByteOrderMark, "") // files that were joined have several
 	if line := firstDamagedCertificate(text); line > 0 {
-		return "", fmt.Errorf("--%s: the certificate at line %d of %s cannot be read: copy it again, whole and without indentation",
+		return "", fmt.Errorf("--%s: the certificate at line %d of %s cannot be read: "+
+			"copy it again, whole and without indentation, or convert it with openssl x509",
 			f.flag, line, output.Quote(f.name))
 	}
 	return text, nil

@@ -54,16 +54,21 @@ func TestADamagedCertificateBesideAGoodOneIsRefused(t *testing.T) {
 	}
 }
 
-func TestABundleMayHaveCommentsKeysAndCertificatesThatGoDoesNotSupport(t *testing.T) {
-	good, key := newPair(t)
-	block, _ := pem.Decode([]byte(good))
+// withNegativeSerial returns an intact certificate that Go does not support.
+func withNegativeSerial(t *testing.T, certificate string) string {
+	block, _ := pem.Decode([]byte(certificate))
 	const serial = 15 // its first byte follows two headers, the version, and its own header
 	block.Bytes[serial] = 0x80
 	_, err := x509.ParseCertificate(block.Bytes)
 	require.ErrorContains(t, err, "negative serial")
+	return string(pem.EncodeToMemory(block))
+}
+
+func TestABundleMayHaveCommentsKeysAndCertificatesThatGoDoesNotSupport(t *testing.T) {
+	good, key := newPair(t)
 	for _, other := range []string{
 		"subject=CN = test\n\n", key, strings.ReplaceAll(good, "\n", "\r\n"), "\ufeff" + good,
-		"# " + strings.ReplaceAll(good, "\n", "\n# ") + "\n", string(pem.EncodeToMemory(block)),
+		"# " + strings.ReplaceAll(good, "\n", "\n# ") + "\n", withNegativeSerial(t, good),
 	} {
 		_, err := files{authorities: fileWith(t, "cacert", good+other+strings.TrimSpace(good))}.readTLS()
 		require.NoError(t, err, other)
@@ -78,4 +83,10 @@ func TestAnErrorInTheKeyNamesTheFlagOfTheKey(t *testing.T) {
 		_, err := files{certificate: fileWith(t, "cert", certificate), key: fileWith(t, "cert-key", bad)}.readTLS()
 		require.ErrorContains(t, err, "--cert-key: ")
 	}
+}
+
+func TestAnErrorInTheCertificateDoesNotNameTheFlagOfTheKey(t *testing.T) {
+	certificate, key := newPair(t)
+	_, err := files{certificate: fileWith(t, "cert", withNegativeSerial(t, certificate)), key: fileWith(t, "cert-key", key)}.readTLS()
+	require.ErrorContains(t, err, "--cert: ")
 }

@@ -8,14 +8,16 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // credentials matches the part of a URL between the scheme and the host. It ends at the last "@",
 // because users forget to encode characters of a password.
 var credentials = regexp.MustCompile(`(?s)://.*@`)
 
-// passwordOption matches the rest of a line after "password=", unless a space or the "..." of advice follows.
-var passwordOption = regexp.MustCompile(`(?i)(password=)\.{0,2}[^\s.].*`)
+// passwordOption matches the rest of a line after an option such as "password=", unless a space or the "..." of advice follows.
+var passwordOption = regexp.MustCompile(`(` + transport.PasswordOption + `)\.{0,2}[^\s.].*`)
 
 // exampleLogin is the login of the URLs in advice.
 const exampleLogin = "://:password@"

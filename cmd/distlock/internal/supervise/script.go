@@ -159,13 +159,17 @@ func startError(name, path string, err error) error {
 		hint = "\nthe first argument after -- is the name of a program, and no shell reads it: " +
 			"for a command line, use -- sh -c 'COMMAND LINE'"
 	}
-	public := arguments.ReplaceAllString(transport.WithoutLogin(name), "$1...")
+	public := name
+	if strings.ContainsAny(name, ":=") { // A path may have an "@", as in node_modules/@scope.
+		public = transport.WithoutLogin(name)
+	}
+	public = arguments.ReplaceAllString(public, "$1...")
 	text := strings.NewReplacer(strconv.Quote(name), strconv.Quote(public), name, public).Replace(err.Error())
 	return exit.Errorf(code, "cannot run the command: %s%s", text, hint)
 }
 
 // arguments matches the part of a command line or an assignment that may have a password, as in "redis-cli -a secret".
-var arguments = regexp.MustCompile(`(?s)(\s-|=).*`)
+var arguments = regexp.MustCompile(`(?s)(\s-|(?:^|\s)[\w-]+=).*`)
 
 // failureHint returns a likely reason why the program at path has started and failed, or "". After
 // "#!/usr/bin/env sh" or "#!/bin/sh -e", the carriage return reaches the interpreter as a part of its
