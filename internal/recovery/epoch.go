@@ -136,6 +136,10 @@ type Epoch struct {
 	missedAt     clock.Instant // when the client last tried to reach the server, and did not reach this epoch
 	keptBefore   clock.Instant // see HasKept
 
+	// Overlap is how long the process had been running when the previous one last answered, as in a rolling
+	// update, or in a failover that the server does not show. It is 0 after an ordinary restart.
+	Overlap time.Duration
+
 	Marker          Marker
 	isDatedByMarker bool // the epoch began with a start that the server's age cannot date: see History
 
@@ -188,11 +192,15 @@ func (e *Epoch) isPausing(now clock.Instant) bool { return e.NeedsMarker() || no
 //
 // After a restart, the previous process is taken to have ended before e started. If e seems to have
 // started at 100 s, the cutoff is 101.5 s, or the arrival of its first Report if that was earlier.
+// If the two processes are known to have overlapped, it is always the arrival of that Report.
 // After a promotion, the old master may still be running and confirming requests. So the cutoff is
 // a minute after the client first saw e.
 func (e *Epoch) cutoff() clock.Instant {
 	if e.Promotion != "" {
 		return e.Seen.Add(oldMasterLinger)
+	}
+	if e.Overlap > 0 {
+		return e.Seen
 	}
 	return min(e.Seen, e.Started.Add(startTolerance))
 }

@@ -116,6 +116,10 @@ func (h History) PromotionOf(asked clock.Instant) string {
 // LacksLastSave reports whether LASTSAVE cannot serve as the server's Fingerprint.
 func (h History) LacksLastSave() bool { return h.lacksLastSave }
 
+// ShowsFailovers reports whether the server's latest Report had a replication ID, without which no
+// promotion can be seen.
+func (h History) ShowsFailovers() bool { return h.replicationID != "" }
+
 // IsReplicated reports whether the server's latest Report had an active Replication.
 func (h History) IsReplicated() bool { return h.isReplicated }
 
@@ -326,6 +330,9 @@ func (h History) newEpoch(r Report, p Policy, asked, now clock.Instant) *Epoch {
 	isOtherMaster := p.IsCluster && p.LastAnswer.Sub(e.Started) > startTolerance
 	if !r.HasLoadedKeys && (e.isFirstContact || isOtherMaster) {
 		e.fullPauseEnd, e.isDatedByMarker = min(e.fullPauseEnd, e.Started.Add(p.emptyAge())), false
+	}
+	if overlap := p.LastAnswer.Sub(e.Started); e.followsKnownEpoch && !isOtherMaster && overlap > AgeUncertainty {
+		e.Overlap = overlap
 	}
 	e.HasAOF, e.Loaded, e.ServerStart = r.HasAOF, r.source(), r.Start
 	e.isPersistenceUnknown = r.OmitsPersistence && r.Age >= maxMinAge

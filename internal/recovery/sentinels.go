@@ -16,6 +16,9 @@ const (
 	// 3 s, and a hello is due every 2 s.
 	silentPings = 7
 
+	// settlingPings is how many pings it takes until each Sentinel has had its turn to send a hello.
+	settlingPings = 5
+
 	// ListenTime is how long the subscription lasts after the latest observation of the master.
 	ListenTime = 10 * time.Second
 )
@@ -46,6 +49,10 @@ type sentinels struct {
 	isFromHellos   bool          // expected has been set by counting hellos
 	allHeardAt     clock.Instant // when the expected number was last heard
 	allConnectedAt clock.Instant // when the expected number was last subscribed
+
+	// settled is the newest configuration at a time when all Sentinels had been heard and no replica was
+	// missing. So its Master is what the Sentinels call this master.
+	settled Hello
 
 	pongs int                  // the pings that the master has answered on the present subscription
 	heard map[string]lastHello // by Hello.Sentinel, for the Sentinels that are not silent
@@ -96,14 +103,21 @@ func canBlockFailover(reaching, all int) bool { return 2*reaching >= all }
 
 // master returns the address of the master in the newest configuration that a Sentinel has
 // announced, or "" if no Sentinel is heard.
-func (s sentinels) master() string {
-	var newest Hello
+func (s sentinels) master() string { return s.newest().Master }
+
+// haveMoved reports whether a Sentinel has announced a failover to another master since they were settled.
+func (s sentinels) haveMoved() bool {
+	newest := s.newest()
+	return s.settled.Master != "" && newest.Master != s.settled.Master && newest.ConfigEpoch > s.settled.ConfigEpoch
+}
+
+func (s sentinels) newest() (newest Hello) {
 	for _, h := range s.heard {
 		if newest.Master == "" || h.ConfigEpoch > newest.ConfigEpoch {
 			newest = h.Hello
 		}
 	}
-	return newest.Master
+	return newest
 }
 
 // NeedsClientList reports whether the master is Doubted until the caller has read its CLIENT
@@ -158,6 +172,9 @@ func (d StaleDetector) WithPong(now clock.Instant) StaleDetector {
 	// gone for forgetTime.
 	isOutdated := !s.isFromHellos || now.Sub(s.allHeardAt) > forgetTime
 	mayFall := hasAllReplicas && s.pongs >= silentPings && isOutdated
+	if hasAllReplicas && len(d.replicas) > 0 && s.pongs >= settlingPings && len(s.heard) > 0 {
+		s.settled = s.newest()
+	}
 	// When a Sentinel is replaced, both the old and the new one are in heard for a moment. Only one of
 	// them is subscribed, so the minimum keeps expected from rising.
 	if count := min(len(s.heard), s.subscribed); count >= s.expected || mayFall {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -56,7 +57,8 @@ const (
 // deployment. So Replaced takes two facts, both seen on the master itself. First, the master misses a
 // replica: one that it has listed is gone or late. Second, one of these holds:
 //
-//   - A Sentinel names that replica as the master, and the replica left moveTime ago.
+//   - A Sentinel names that replica as the master, and the replica left moveTime ago. The master may
+//     list the replica by a host name and the Sentinel by an address, so any new master counts.
 //   - Most Sentinels are silent.
 //   - Most masters of its Cluster do not answer the master.
 //
@@ -159,10 +161,45 @@ func (d StaleDetector) FormerID(now clock.Instant) string {
 	return ""
 }
 
+// lacksReplica reports whether the master misses a replica, or has lost all of them before the first
+// observation or more than forgetTime ago.
+func (d StaleDetector) lacksReplica() bool {
+	return d.MissesReplica() || d.id != "" && len(d.replicas) == 0
+}
+
+// NeedsNewConnection reports whether the client should ask at now where the master's address leads.
+// last is when it has last done so.
+//
+// Most addresses move within seconds of a promotion, and the holders must then arrive within the
+// PromotionPause. But a replica is more often dead than promoted, so the client backs off. It asks each
+// second for failoverTime, every three seconds until twice that time, and then twice a minute.
+func (d StaleDetector) NeedsNewConnection(last, now clock.Instant) bool {
+	interval, lostAt := 30*time.Second, d.replicaLoss.since
+	for _, addr := range d.missing { // In a rolling update, the old address of another replica may be missing too.
+		lostAt = max(lostAt, d.replicas[addr].healthyAt)
+	}
+	if d.formerID != "" { // The address may return to that master.
+		lostAt = max(lostAt, d.first)
+	}
+	switch sinceLoss := last.Sub(lostAt); {
+	case lostAt == 0: // The replica was lost long ago, or unobserved.
+	case sinceLoss < failoverTime:
+		interval = time.Second
+	case sinceLoss < 2*failoverTime:
+		interval = moveTime
+	}
+	return d.lacksReplica() && now.Sub(last) >= interval-WatchInterval/2 // Only a poll or a call leads here.
+}
+
+// WithSuccessor returns the detector for the master id, which has replaced that of d.
+func (d StaleDetector) WithSuccessor(id string, now clock.Instant) StaleDetector {
+	return StaleDetector{id: id, first: now, formerID: d.id}
+}
+
 // WithObservation returns d after the observation r, which was requested at asked and arrives at now.
 func (d StaleDetector) WithObservation(r Replication, asked, now clock.Instant) StaleDetector {
 	isReplaced := d.Trust(now) == Replaced
-	isOutdated := asked.Sub(d.latest) > forgetTime && !isReplaced
+	isOutdated := d.latest != 0 && asked.Sub(d.latest) > forgetTime && !isReplaced
 	switch {
 	case asked.Before(d.asked): // A newer observation has overtaken this one.
 		return d
@@ -171,7 +208,7 @@ func (d StaleDetector) WithObservation(r Replication, asked, now clock.Instant) 
 	case d.id == r.Predecessor && d.MissesReplica():
 		// The missing replica has taken over. The predecessor alone would not show that: behind a
 		// proxy, r may come from another shard that began as a copy of this one.
-		d, isReplaced = StaleDetector{id: r.ID, first: now, formerID: d.id}, false
+		d, isReplaced = d.WithSuccessor(r.ID, now), false
 	case d.id != r.ID, isOutdated:
 		d, isReplaced = StaleDetector{id: r.ID, first: now}, false
 	}
@@ -251,6 +288,9 @@ func (d StaleDetector) Trust(now clock.Instant) Trust {
 		return Trusted
 	}
 	named := d.sentinels.master()
+	if _, isKnown := d.replicas[named]; !isKnown && d.sentinels.haveMoved() { // It goes by another name here.
+		named = slices.MaxFunc(d.missing, func(a, b string) int { return cmp.Compare(d.replicas[a].healthyAt, d.replicas[b].healthyAt) })
+	}
 	isNamed := slices.Contains(d.missing, named)
 	// After an idle time, healthyAt is long ago although the replica may have only just left. So it
 	// counts as having left no earlier than one poll before it was first missed.

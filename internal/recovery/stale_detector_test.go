@@ -67,7 +67,7 @@ func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
 		"our own subscription hangs":          {func(s *site) { s.loseReplica(); s.isDeaf = true }, recovery.Trusted},
 		"the Sentinels have been gone a time": {func(s *site) { s.speak = 0; s.run(70); s.loseReplica() }, recovery.Trusted},
 		"so has the replica":                  {func(s *site) { s.loseReplica(); s.run(70); s.speak = 0 }, recovery.Trusted},
-		"a Sentinel names another server":     {func(s *site) { s.loseReplica(); s.named = "other" }, recovery.Trusted},
+		"a failover has made it the master":   {func(s *site) { s.named = "other"; s.run(5); s.loseReplica() }, recovery.Trusted},
 		"it names a replica that is there":    {func(s *site) { s.named = "replica" }, recovery.Trusted},
 		"a Cluster is silent":                 {func(s *site) { s.master.IsPartitioned = true }, recovery.Trusted},
 		"others subscribe to the hellos":      {func(s *site) { s.master.Sentinels = 9; s.run(5); s.loseReplica() }, recovery.Trusted},
@@ -103,6 +103,7 @@ func TestWhenAMasterIsPresumedReplaced(t *testing.T) {
 		"one that closes the connections":  {func(s *site) { s.loseReplica(); s.speak, s.master.Sentinels = 0, 0 }, recovery.Replaced},
 		"one in a Cluster":                 {func(s *site) { s.delayReplica(); s.master.IsPartitioned = true }, recovery.Replaced},
 		"a Sentinel names the replica":     {func(s *site) { s.loseReplica(); s.named = "replica" }, recovery.Replaced},
+		"it has another name for it":       {func(s *site) { s.loseReplica(); s.named = "other" }, recovery.Replaced},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite()
@@ -263,4 +264,28 @@ func TestOnlyALockerInUseListensToTheSentinels(t *testing.T) {
 	require.False(t, s.NeedsHellos(recovery.ListenTime, s.now))
 	s.run(0.5)
 	require.False(t, s.NeedsHellos(recovery.ListenTime, s.now))
+}
+
+func TestAClientBacksOffFromAskingTheAddress(t *testing.T) {
+	s, last := newSite(), clock.Instant(0)
+	asks := func(seconds int) (n int) {
+		for range 2 * seconds {
+			if s.run(0.5); s.NeedsNewConnection(last, s.now) {
+				last, n = s.now, n+1
+			}
+		}
+		return n
+	}
+	require.Zero(t, asks(100), "beside a healthy replica")
+	s.loseReplica()
+	require.Equal(t, 10, asks(10))
+	require.Equal(t, 5, asks(13), "a holder still arrives within the pause")
+	require.Equal(t, 20, asks(600))
+	s.addReplica()
+	require.Zero(t, asks(100))
+
+	s.master.Replicas[0].Addr = "moved"
+	asks(30)
+	s.loseReplica()
+	require.GreaterOrEqual(t, asks(10), 9, "while the former address of the replica is still missing")
 }

@@ -39,6 +39,8 @@ type EpochCheck struct {
 	// bypassesPool means that the script does not take the connections of the locks. During a
 	// failover it may then reach another master than they do.
 	bypassesPool bool
+
+	admitsFormer bool // the script also runs on a master that has been replaced
 }
 
 // NewEpochCheck returns the check for a script on key that is built now.
@@ -113,7 +115,7 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	if c.Exempt != nil {
 		conditions.ServingIDs = append(conditions.ServingIDs, c.Exempt.RunID)
 	}
-	text := m.formatConditions(s, conditions)
+	text := m.formatConditions(s, c, conditions)
 	if c.AsksEviction {
 		return e.With(text + " evictions"), true
 	}
@@ -133,7 +135,7 @@ func (m *Monitor) ConditionsForRestore(c EpochCheck, known *recovery.Epoch) stri
 	if known != nil && known.ID() == s.history.Current().ID() {
 		conditions = s.history.ConditionsForRestore
 	}
-	return m.formatConditions(s, conditions(m.policy(s, c), clock.Now()))
+	return m.formatConditions(s, c, conditions(m.policy(s, c), clock.Now()))
 }
 
 // formatConditions returns the conditions for the epoch check in lib/stamp.lua, whose code calls them
@@ -144,7 +146,7 @@ func (m *Monitor) ConditionsForRestore(c EpochCheck, known *recovery.Epoch) stri
 //
 // On the master with the replication ID FORMER-ID, the script fails with READONLY. That error makes
 // go-redis drop its connection to the replaced master. The caller holds m.mu.
-func (m *Monitor) formatConditions(s *server, conditions recovery.Conditions) string {
+func (m *Monitor) formatConditions(s *server, c EpochCheck, conditions recovery.Conditions) string {
 	const unknownLastSave = "1"  // matches no server, but has the script read LASTSAVE for its report
 	text := make([]byte, 0, 128) // on the stack
 	switch fingerprint := conditions.Fingerprint; {
@@ -160,7 +162,7 @@ func (m *Monitor) formatConditions(s *server, conditions recovery.Conditions) st
 	for _, id := range conditions.ServingIDs {
 		text = append(append(text, ' '), id...)
 	}
-	if former := s.stale.detector.FormerID(clock.Now()); former != "" {
+	if former := s.stale.detector.FormerID(clock.Now()); former != "" && !c.admitsFormer {
 		text = append(append(text, " not-"...), former...)
 	}
 	if query := m.failoverQuery(s); query != "" {
@@ -183,6 +185,9 @@ type ServerInfo struct {
 
 	// ReplicationID is that of the master that has replied. It is "" if the reply has no report.
 	ReplicationID string
+
+	// MayHaveMoved means that the caller must call [Monitor.FollowAddress].
+	MayHaveMoved bool
 
 	// isKnownMaster means that the reply is from the master that the locks have reached last, as far
 	// as the reply shows.
@@ -229,6 +234,7 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true}
 	if detector := s.stale.detector; detector.IsOf(report.Replication) {
 		info.Trust, info.isKnownMaster = detector.Trust(now), true
+		info.MayHaveMoved = detector.NeedsNewConnection(s.stale.dialedAt, now)
 	}
 	return fields[2], info
 }
@@ -240,6 +246,13 @@ func (s *server) setUnsupported(rejection string) {
 	if !strings.Contains(rejection, "section (server) is not supported") {
 		s.warning = warning.NoRecovery(rejection)
 	}
+}
+
+// IsMiniredis reports whether the server of key is known to be miniredis.
+func (m *Monitor) IsMiniredis(key string) bool {
+	s := m.lockServer(key)
+	defer m.mu.Unlock()
+	return s.warning == nil && s.history.State(0) == recovery.Unsupported
 }
 
 // RecordUnsupported turns the recovery off for the server of c, whose error rejection has shown that a

@@ -42,6 +42,9 @@ type staleCheck struct {
 	isListening bool          // a goroutine runs listen
 	listenAfter clock.Instant // after a failed subscription, the earliest time for the next one
 
+	dialedAt clock.Instant // when FollowAddress has last opened a connection
+	leftID   string        // the replication ID of the master that it has last left for a successor
+
 	clientList singleflight.Group // lets concurrent callers share one CLIENT LIST; it needs no mutex
 }
 
@@ -88,6 +91,10 @@ func (m *Monitor) observe(s *server, c EpochCheck, r recovery.Replication, rejec
 	}
 	if !stale.detector.IsOf(r) {
 		stale.listenAfter = 0 // The failed subscription was to another master.
+		stale.dialedAt = now  // The connection on which a master is first observed may be new itself.
+		if r.ID == stale.leftID {
+			stale.dialedAt = 0 // This one has stayed behind in the pool.
+		}
 	}
 	stale.detector = stale.detector.WithObservation(r, c.Made, now)
 	mayListen := !stale.isListening && !stale.isDisabled && !now.Before(stale.listenAfter)

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/scripts"
+	"github.com/lilith/distlock/internal/transport"
 )
 
 // This file sends the polls of the watch. Each Locker has a timer, and calls PollServers at each tick. A
@@ -20,6 +22,11 @@ import (
 
 // replicaReply is the reply of watch.lua on a read-only replica.
 const replicaReply = "replica"
+
+// maxParallelPollTime ends a poll that was sent beside another one. A dial to a dead machine can take a minute, and
+// the watch would be blind once all of its polls hang in one. The first poll has no such limit, because a slow
+// resolver or a distant server may need longer.
+const maxParallelPollTime = 5 * time.Second
 
 // A watcher is the part of one tick of a Locker that is about one server.
 type watcher struct {
@@ -185,7 +192,13 @@ func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, a
 	c := NewEpochCheck(l.Key, riskPeriod)
 	c.bypassesPool = true
 	stop, mayHang := m.untilClose(), action == recovery.PollInParallel || m.cfg.Health(l.Key).IsSilent()
-	reply, err := s.pollConn.Run(l.Values, stop, m.cfg.Client, m.PollScript(c), mayHang)
+	limit := stop
+	if action == recovery.PollInParallel {
+		var cancel context.CancelFunc
+		limit, cancel = context.WithTimeout(stop, maxParallelPollTime)
+		defer cancel()
+	}
+	reply, err := s.pollConn.Run(l.Values, limit, m.cfg.Client, m.PollScript(c), mayHang)
 	if stop.Err() != nil {
 		return
 	}
@@ -197,9 +210,15 @@ func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, a
 		m.RecordFailure(c)
 		m.seekSuccessor(s, riskPeriod, l, onEpoch)
 		m.observeWhileClusterIsDown(c, reply)
+		if transport.HasCode(err, "READONLY") { // The address may have returned to the former master.
+			m.FollowAddress(l.Values, c)
+		}
 		return
 	}
 	info := m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch)
+	if info.MayHaveMoved {
+		m.FollowAddress(l.Values, c)
+	}
 	mayDiffer := !info.isKnownMaster || m.detector(l.Key).MayHaveSuccessor(clock.Now())
 	if info.Epoch != nil && mayDiffer && s.isPollingPool.CompareAndSwap(false, true) {
 		go func() { // The pool may wait long for a connection, and must not hold up the next poll.
@@ -228,7 +247,11 @@ func (m *Monitor) pollThroughPool(l backend.Watched, riskPeriod time.Duration, o
 	if err != nil || reply == replicaReply {
 		return nil
 	}
-	return m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch).Epoch
+	info := m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch)
+	if info.MayHaveMoved { // The watch's own connection may have reached the successor, whose reports the detector ignores.
+		m.FollowAddress(l.Values, c)
+	}
+	return info.Epoch
 }
 
 // recordPoll records the reply to a poll, and calls onEpoch with the server's epoch. If that is a new

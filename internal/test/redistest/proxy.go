@@ -117,6 +117,13 @@ func (p *Proxy) DropOpen() {
 	}
 }
 
+// MoveTo leads new connections to another server. The open ones stay where they are.
+func (p *Proxy) MoveTo(target string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = target
+}
+
 // Reset resets every connection.
 func (p *Proxy) Reset() {
 	p.mu.Lock()
@@ -127,7 +134,10 @@ func (p *Proxy) Reset() {
 func (p *Proxy) serve(client net.Conn) {
 	// The handshake of TCP takes a round trip before the first byte leaves the client.
 	established := time.Now().Add(2 * p.latency)
-	server, err := Dial(context.Background(), "tcp", p.target)
+	p.mu.Lock()
+	target := p.target
+	p.mu.Unlock()
+	server, err := Dial(context.Background(), "tcp", target)
 	if err != nil {
 		tcp.Reset(client)
 		return

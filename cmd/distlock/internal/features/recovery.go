@@ -40,7 +40,7 @@ func tryRecovery(t *trial) verdict {
 		}
 		return support{history: n.History(req.Key)}
 	}
-	var supporting, unsupporting, replicated, withoutLastSave int
+	var supporting, unsupporting, replicated, withoutLastSave, withoutID int
 	var failure error
 	for _, s := range onEachNode(t.ctx, t.reachableClients(), ask) {
 		switch now := clock.Now(); s.history.State(now) {
@@ -48,6 +48,9 @@ func tryRecovery(t *trial) verdict {
 			unsupporting++
 		case recovery.Pausing, recovery.Serving:
 			supporting++
+			if !s.history.ShowsFailovers() {
+				withoutID++
+			}
 			if s.history.IsReplicated() { // Its grants need no LASTSAVE.
 				replicated++
 			} else if s.history.LacksLastSave() {
@@ -67,6 +70,8 @@ func tryRecovery(t *trial) verdict {
 	switch {
 	case unsupporting > 0:
 		return verdict{Limited, fmt.Sprintf("on %d of %d nodes, %s, so their restarts go unnoticed", unsupporting, len(t.servers), lack)}
+	case withoutID > 0:
+		return verdict{Limited, "holders notice a new server, but INFO has no replication id, so a promoted master does not pause for them"}
 	case t.hasFinding(finding.LimitedRecovery):
 		return verdict{Limited, "holders notice a restart, but a command that a failover needs is refused: see the findings"}
 	case withoutLastSave > 0:
