@@ -12,6 +12,7 @@ import (
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/queue"
+	"github.com/lilith/distlock/internal/recovery"
 	"github.com/lilith/distlock/internal/retry"
 )
 
@@ -22,6 +23,9 @@ type failure struct {
 	owner  string         // the value of the key on a majority, if that is known
 	detail string         // what the votes do not show
 	asked  clock.Instant  // the start of the attempt that has the votes
+
+	seen    *recovery.Sighting // of the holder, by this attempt and the earlier ones of its queue; may be nil
+	sitsOut bool               // the lock may be free on a majority, but only because nodes have lost that holder's key
 
 	// These are for a split vote.
 	isFreeOnMajority bool         // see backend.Obstacle
@@ -83,6 +87,7 @@ func (a *acquisition) recordFailure(f failure, res *backend.AcquireResult) {
 		}
 		return
 	}
+	a.noteSighting(&f)
 	isUnanswered := f.cause == retry.Unanswered
 	// A last try in an outage has no time left, and its error would blame the node timeout.
 	isLast := a.plan.State == retry.LastTry || a.limit.IsWaitOver()

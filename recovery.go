@@ -1,27 +1,33 @@
 package distlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 	"weak"
 
+	"github.com/lilith/distlock/internal/advice/warning"
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/lease"
+	"github.com/lilith/distlock/internal/majority"
+	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/recovery"
 )
 
 // This file has what calls and handles do when a restart or a failover may have lost their keys.
 // Package recovery has the rules, and package monitor finds the new epoch, which is one run of a
 // server process or the part of it since a promotion. While the epoch is new, it pauses: it grants
-// no lock for a few seconds from when the first process meets it. The file has four parts:
+// no lock for a few seconds from when the first process meets it. The file has five parts:
 //
 //   - A call that meets the pause waits for its end, and asks again (waitOutPauses).
+//   - A call that waits remembers the holder, and sits out its lease if the key is lost (noteSighting).
 //   - The watch polls the servers twice a second while the Locker has leases (watchList).
 //   - A holder uses the pause to send a restoration, which is a request that creates its key again if
 //     the server has lost it (restorations, Handle.restore). Its extensions do that too.
@@ -75,6 +81,52 @@ func (a *acquisition) waitOutPauses(res backend.AcquireResult) backend.AcquireRe
 		res = next
 	}
 	return res
+}
+
+// sighting returns what the call or its queue has seen of the lock's holder, or nil.
+func (a *acquisition) sighting() *recovery.Sighting {
+	if a.stage == inQueue {
+		return cmp.Or(a.waiter.LastResult().seen, a.failure.seen)
+	}
+	return a.failure.seen
+}
+
+// noteSighting adds to f, the failure of the current attempt, what is now known of the holder. The evidence of a
+// loss is the fencing counter, so both sides must use fencing, and the lock must have a single holder.
+func (a *acquisition) noteSighting(f *failure) {
+	if !a.l.recovers || a.l.cfg.NoFencing || a.mode.AdmitsSeveral() {
+		return
+	}
+	var left time.Duration
+	var lost *backend.Vote
+	counters, free, held := make([]recovery.Counter, len(f.votes)), 0, 0
+	for i, v := range f.votes {
+		switch {
+		case errors.Is(v.Err, health.ErrKeyLost):
+			lost, free = &f.votes[i], free+1
+		case v.Outcome == backend.Granted:
+			free++
+		case v.Remaining > 0 && v.Value == f.owner && v.Err == nil:
+			left, counters[i], held = max(left, v.Remaining), v.Counter, held+1
+		}
+	}
+	seen, now := a.sighting(), clock.Now()
+	f.sitsOut = lost != nil && seen != nil && free >= majority.Of(len(f.votes))
+	switch {
+	case left > 0 && owner.IsFenced(f.owner):
+		seen = seen.WithKey(f.owner, left, counters, now)
+	case held >= majority.Of(len(f.votes)): // The holder has a successor whose loss cannot be told.
+		seen = nil
+	case lost != nil && seen != nil:
+		seen = seen.WithLoss(now)
+	}
+	if f.seen = seen; f.sitsOut {
+		vote := *lost
+		vote.Warning = warning.KeyLost(a.redisKey, lost.Value, lost.Remaining)
+		f.detail = fmt.Sprintf("Redis has lost the key, but its holder may still be working, so the lock counts as held "+
+			"until that lease ends or is released with the token %q", lost.Value)
+		a.l.warn(Event{Context: a.ctx, Key: a.key, KeyPrefix: a.l.cfg.KeyPrefix, Op: "acquire", Attempt: a.attempts, Vote: voteOf(vote)})
+	}
 }
 
 // maxPinned is how many handles the watch keeps from the garbage collector. A program may drop a

@@ -16,6 +16,7 @@
 //	INFO   distlock: a node works again         server, duration
 //	WARN   distlock: locks are at risk          server, error
 //	WARN   distlock: Redis evicts keys          server, error
+//	WARN   distlock: Redis has lost a lock      server, error
 //	WARN   distlock: no recovery                server, error
 //
 // Keys include Config.KeyPrefix, as the command "distlock status --key" takes them. The attribute error names
@@ -50,7 +51,8 @@
 // # Risks
 //
 // Locks are at risk if they work, but a failover guard no longer protects them: see [distlock.Trace].Warning. Each
-// Locker logs that at once, and then every five minutes.
+// Locker logs that at once, and then every five minutes. The same interval applies if Redis has lost a lock whose holder a
+// waiting call has seen. That call then waits for the end of the lease.
 //
 // If a server does not tell scripts since when it runs, there is no recovery from its restarts and failovers: see
 // [distlock.Config].NoRecovery. A missing permission can turn off a part of the recovery, which the error names. Each Locker

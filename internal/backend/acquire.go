@@ -1,6 +1,10 @@
 package backend
 
-import "time"
+import (
+	"time"
+
+	"github.com/lilith/distlock/internal/recovery"
+)
 
 // An AcquireRequest is one attempt to get a lock: a plain lock, one permit of a semaphore, or a reader's share.
 type AcquireRequest struct {
@@ -20,6 +24,11 @@ type AcquireRequest struct {
 	// FencingHint is 0 if the lease needs no fencing token. Otherwise it proposes one: this process's Unix time in µs. The Store
 	// may take it as a lower bound, or use the nodes' clocks instead.
 	FencingHint int64
+
+	// Seen is nil, or the holder for which the caller has been waiting. A node that has lost that holder's key refuses in
+	// its name, with SeenLeft as the rest of its lease. Seen needs UsesRecovery and a FencingHint.
+	Seen     *recovery.Sighting
+	SeenLeft time.Duration
 
 	// Waits means that the caller will wait if it is refused. If it has called Await for the key, the nodes may renew that
 	// subscription in the same step.

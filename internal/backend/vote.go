@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/lilith/distlock/internal/recovery"
 )
 
 // An Outcome is the answer of one node. Users see it as distlock.Outcome.
@@ -28,6 +30,8 @@ type Vote struct {
 	Remaining time.Duration // if Refused: the rest of that owner's lease; 0 if there is none, or the key never expires
 	Err       error         // of the node or of the network, if any
 	Warning   error         // not nil if locks on this node are less safe than the Config promises
+
+	Counter recovery.Counter // if Refused, after an AcquireRequest with Seen: the key's fencing counter
 }
 
 // A Verdict is the joint answer of all nodes. Each result says what Agreed and Denied mean for its operation.

@@ -55,6 +55,9 @@ var ErrUndecided = errors.New("the vote stayed split, and no caller is known to 
 // ErrNeverExpires says that the key of a lock has no expiry. It is a program's data, and no owner is at work.
 var ErrNeverExpires = errors.New("the key never expires, so another program has set it")
 
+// ErrKeyLost comes with a refusal in the name of a holder whose key the server has lost: see recovery.Sighting.
+var ErrKeyLost = errors.New("the server has lost the key, but its holder may still be working")
+
 // ErrEvicts is a warning about a server that has evicted keys, and whose policy lets it do so again.
 var ErrEvicts = errors.New("the server evicts keys")
 

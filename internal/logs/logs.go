@@ -83,10 +83,13 @@ func (l *logs) hooks(quiet time.Duration) *distlock.Trace {
 
 func (l *logs) warned(e distlock.Event) {
 	message := "locks are at risk"
-	if errors.Is(e.Err, errors.ErrUnsupported) {
+	switch {
+	case errors.Is(e.Err, errors.ErrUnsupported):
 		message = "no recovery"
-	} else if errors.Is(e.Err, health.ErrEvicts) {
+	case errors.Is(e.Err, health.ErrEvicts):
 		message = "Redis evicts keys"
+	case errors.Is(e.Err, health.ErrKeyLost):
+		message = "Redis has lost a lock"
 	}
 	l.write(e.Context, newRecord(slog.LevelWarn, message, serverAttr(e.Vote), errorAttr(e.Err)))
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -81,6 +83,28 @@ func (x *Exchange) resolveMarker(reply Reply) Reply {
 		reply = paused(resolved)
 	}
 	reply.Released = released
+	return reply
+}
+
+// outwait makes the first step of x refuse the lock if the server has lost the key of the holder that the caller
+// has seen: see [recovery.Sighting]. miniredis is left out, because a test moves its expiries without its clock.
+func (a *acquire) outwait(x *Exchange) {
+	if a.seen == nil || x.node.monitor.IsMiniredis(a.key) {
+		return
+	}
+	keys, args, counter := x.first.Keys(), x.first.Args(), a.seen.CounterOf(x.node.index)
+	if !x.contends {
+		keys, args = append(keys, scripts.QueueKey(a.key)), append(args, slices.Repeat([]string{scripts.None}, 5)...)
+	}
+	x.first.Eval = scripts.Outwait.Eval(append(keys, scripts.TombstoneKey(a.key, a.seen.Token)),
+		append(args, a.seen.Token, strconv.FormatInt(counter.Value, 10), strconv.FormatInt(counter.Expiry, 10))...)
+}
+
+// vanished returns the reply of a node that has lost the key of a.seen. The caller must poll, because the
+// release of a key that is gone notifies nobody.
+func (a *acquire) vanished() Reply {
+	reply := refusal(a.seen.Token, a.seenLeft.Milliseconds())
+	reply.Err, reply.WontNotify = health.ErrKeyLost, true
 	return reply
 }
 

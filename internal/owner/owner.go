@@ -51,6 +51,12 @@ func MarkFenced(id uuid.UUID) uuid.UUID {
 	return id
 }
 
+// IsFenced reports whether value, of a key, is a token with the mark of MarkFenced.
+func IsFenced(value string) bool {
+	id := value[strings.LastIndexByte(value, '/')+1:]
+	return len(id) == idLength && id[13:19] == "-4fe7-"
+}
+
 // Notifies reports whether waiters will be notified when value stops keeping them out.
 func Notifies(value string) bool {
 	return value == WaitingWriter || strings.Contains(value, notifyMark)

@@ -177,6 +177,9 @@ func (rd *round) countInTime(i int, r node.Reply) {
 	if rd.tally.subject == onLock && owner.IsCompleted(r.Owner) {
 		rd.waitsForAll = true // copyCompletion must learn which nodes lack this completion record.
 	}
+	if errors.Is(r.Err, health.ErrKeyLost) {
+		rd.waitsForAll = true // The caller must learn whether a majority has lost the key.
+	}
 	rd.tally.add(rd.ballotFor(r))
 	verdict, certain := rd.judge()
 	isDecided := certain && !rd.waitsForAll

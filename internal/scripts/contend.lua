@@ -2,7 +2,8 @@
 --
 -- KEYS  those of acquire, and then the queue of waiters
 -- ARGV  those of acquire, and then five: the entry of the process, what it has waited, how long the queue
---       is to be kept and when it began to wait, all as for enqueue; and 'yield' or 'none'
+--       is to be kept and when it began to wait, all as for enqueue; and 'yield' or 'none'. If all five
+--       are 'none', the process does not join the queue
 --
 -- Returns what acquire does. A refusal has 'queued' as its fourth field if the process is in the queue.
 -- A success of Once is never released, so the script queues no process behind it.
@@ -33,11 +34,9 @@ if mode == 'yield' and redis.call('EXISTS', KEYS[1]) == 0 then
 end
 
 local answer = acquire({unpack(KEYS, 1, #KEYS - 1)}, {unpack(ARGV, 1, #ARGV - 5)})
-local bare = answer
-while type(bare) == 'table' and (bare[1] == 'epoch' or bare[1] == 'evicts') do
-  bare = bare[3]
-end
-if type(bare) == 'table' and bare[1] == 'refused' and string.sub(bare[3], -10) ~= '/completed' and joins() then
-  bare[4] = 'queued'
+--#include lib/refusal.lua
+local refusal = entry ~= 'none' and refusalIn(answer)
+if refusal and string.sub(refusal[3], -10) ~= '/completed' and joins() then
+  refusal[4] = 'queued'
 end
 return answer

@@ -34,7 +34,9 @@ if left < tonumber(ARGV[2]) then
   redis.call('PEXPIRE', KEYS[1], ARGV[2])
 end
 if KEYS[2] and readCounter(KEYS[2]) > 0 then
-  local life = ARGV[2] + FENCE_RETENTION_MS
+  -- A grant gives the counter at least a minute too. So each extension moves its expiry, by which outwait.lua finds out that
+  -- a snapshot lacks that extension.
+  local life = math.max(ARGV[2] + 0, 60000) + FENCE_RETENTION_MS
   if redis.call('PTTL', KEYS[2]) < life then
     redis.call('PEXPIRE', KEYS[2], string.format('%.0f', life))
   end

@@ -5,6 +5,7 @@ package warning
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/health"
@@ -38,6 +39,14 @@ func NoVerdict(refusal string) error {
 func Evicts(policy string) error {
 	return wording.Errorf(health.ErrEvicts, "the server has evicted keys under the maxmemory-policy %s, so a lock can get a second "+
 		"owner and a job can run again (set maxmemory-policy to noeviction, or keep the locks on another Redis)", policy)
+}
+
+// KeyLost returns the warning about a server that has lost the key of a holder for which a call waits. token is that
+// holder's, and left is the rest of its lease. The warning matches health.ErrKeyLost.
+func KeyLost(key, token string, left time.Duration) error {
+	return wording.Errorf(health.ErrKeyLost, "the server has lost the lock %.100q in a flush, a restart or a failover, and its holder "+
+		"may still be working: this process waits up to %v for it to restore or release the lock "+
+		"(if you are sure that the holder has stopped, end the wait with distlock release --token %q)", key, left.Round(time.Second), token)
 }
 
 // NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
