@@ -76,6 +76,14 @@ func (s *Store) Restore(ctx context.Context, req backend.RestoreRequest) backend
 	return backend.RestoreResult{Decision: rd.decision()}
 }
 
+// Epochs implements [backend.Store].
+func (s *Store) Epochs(key string) (epochs []*recovery.Epoch) {
+	for _, n := range s.nodes {
+		epochs = append(epochs, n.History(key).Current())
+	}
+	return epochs
+}
+
 // canRestore reports whether the server of key supports the recovery on some node.
 func (s *Store) canRestore(key string) bool {
 	now := clock.Now()

@@ -2,8 +2,8 @@
 // restart or a failover.
 //
 // The rules are pure functions: they read no clock, send nothing and change none of their
-// arguments. The types that carry state ([History], [LeaseState], [PollLimiter], [StaleDetector]) are
-// immutable, and their methods return the next state. Package monitor does the I/O for one node,
+// arguments. Except for [Successes], the types that carry state are immutable, and their methods
+// return the next state. Package monitor does the I/O for one node,
 // package quorum applies the rules that compare nodes, and the root package acts for the holder.
 // None of this runs with NoRecovery, RestartGuard or FailoverGuard.
 //
@@ -20,7 +20,7 @@
 //
 // A request is confirmed when a majority of the nodes has agreed to it; without a quorum, the one
 // master is that majority. Each confirmed acquisition or extension gives the lease a term, which is
-// the period for which the holder may rely on it. There are five mechanisms:
+// the period for which the holder may rely on it. These are the mechanisms:
 //
 //   - The pause. A new epoch grants no lock for two seconds, or for four after a promotion. It still
 //     refuses, extends and releases. The pause begins when the first process reaches the epoch. So
@@ -35,7 +35,12 @@
 //     majority unless all nodes grant. This needs no action of the holder. See [Discounted], and
 //     [Exempt] for the nodes of a quorum that need no pause.
 //   - Stale-master detection. A master outside a quorum that still answers, but seems to have been
-//     replaced by its replica, no longer grants or extends leases. See [StaleDetector].
+//     replaced by its replica, no longer grants or extends leases. If its address has moved to the
+//     successor, the client follows. See [StaleDetector].
+//   - The sighting. A waiter that has seen a holder sits out its lease if the server loses the key,
+//     even in a flush. See [Sighting].
+//   - Known successes. A Locker does not repeat a job of Once whose record a new epoch has lost. See
+//     [Successes].
 //
 // The first three work together. Their invariant is that a holder who reaches the new epoch before
 // the pause ends has its key back before anybody else can be granted the lock.
@@ -54,15 +59,15 @@
 //
 // The recovery depends on the holder. If A is partitioned from the server until 104 s, B gets the
 // lock at 102.3 s, and there are two holders until A is back. The server then shows a later holder,
-// so A restores nothing, and its lease ends. Only RestartGuard and FailoverGuard prevent that
-// overlap.
+// so A restores nothing, and its lease ends. That needs a B which was not waiting before the crash,
+// and only RestartGuard and FailoverGuard prevent it.
 //
 // A server that restarts empty has also forgotten what was deleted. If a key was deleted before the
 // restart, and its holder has not noticed yet, the holder restores it. Only an append-only file
 // prevents that: see [Epoch.HasKept].
 //
 // The recovery fails open. A server that does not answer INFO in a script is [Unsupported],
-// and grants locks without any of these mechanisms.
+// and only the sighting works there.
 //
 // design/recovery.md has the costs, the traps and the rejected designs.
 package recovery
