@@ -17,6 +17,10 @@ type InspectRequest struct {
 	// rejects the request if the program's own data has the name of that record, so that no success could be stored.
 	NeedsSuccess bool
 
+	// ExcludesTwin means that a success does not count if the completion record of another lock shows it to be that lock's.
+	// On Redis, the locks a and {a} share the record of the last success. The user may lack the permission for the other lock.
+	ExcludesTwin bool
+
 	// TTL and LeaseLeft, with NeedsSuccess, are those of the caller's lease. They only rank the request, as in
 	// ExtendRequest.
 	TTL, LeaseLeft time.Duration

@@ -1,7 +1,8 @@
 -- inspect: read the state of a lock.
 --
 -- KEYS  1 lock   2 fencing counter   3 record of the last success; 2 and 3 are left out while a
---       Cluster moves the slot
+--       Cluster moves the slot   4 another lock that has the same record, and whose success does not
+--       count (optional)
 -- ARGV  1 'need-success' to fail if foreign data has the name of the record, or 'none'
 --       2 'list-readers', or 'none' (both may be left out)
 --
@@ -22,11 +23,12 @@ if not owner and ARGV[1] == 'need-success' then -- the caller has just got the l
 end
 local since = -1
 if KEYS[3] then
-  local _, age, foreign = readSuccess(KEYS[3])
+  local last, age, foreign = readSuccess(KEYS[3])
   if foreign and ARGV[1] == 'need-success' then
     return foreign
   end
-  since = age
+  local isOfTwin = last and KEYS[4] and redis.pcall('GET', KEYS[4]) == last .. '/completed'
+  since = isOfTwin and -1 or age
 end
 local counter = KEYS[2] and tonumber(redis.pcall('GET', KEYS[2])) or 0
 local state = {owner or '', redis.call('PTTL', KEYS[1]), counter, since}

@@ -21,6 +21,17 @@ func QueueKey(key string) string { return companion(key, ":queue") }
 // SuccessKey names the record of the last success of a run: {key}:success.
 func SuccessKey(key string) string { return companion(key, ":success") }
 
+// TwinKey names the other lock that has the companions of key: {a} for a, and a for {a}. It returns "" if there is none.
+func TwinKey(key string) string {
+	switch tag := HashTag(key); key {
+	case tag:
+		return companion(key, "")
+	case "{" + tag + "}":
+		return tag
+	}
+	return ""
+}
+
 // WritersKey names the writers that wait for readers: {key}:distlock:writers.
 func WritersKey(key string) string { return companion(key, ":distlock:writers") }
 
