@@ -177,6 +177,7 @@ func (s step) breaks(delay time.Duration) *link {
 }
 
 func deleteKey(s step) {
+	s.w.hasDeletedKeys = true
 	s.node.lose()
 	_, _ = s.node.do("del", s.request.keys[0])
 }

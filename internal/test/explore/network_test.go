@@ -84,7 +84,7 @@ func (r *request) isRepair() bool { return r.script == "acquire" && strings.HasP
 // newToken returns the token for which r asks for a lock, or "".
 func (r *request) newToken() string {
 	switch r.script {
-	case "acquire", "contend", "share":
+	case "acquire", "contend", "outwait", "share":
 		return r.argv[0]
 	case "handover":
 		return r.argv[3]
@@ -336,6 +336,10 @@ func (w *world) execute(r *request) (value any, err error) {
 	w.logf("%v, ARGV %.12s: %v", r, r.argv, briefAnswer{cmp.Or[any](err, value)})
 
 	n.noteReport(r, value)
+	w.hasShownCounter = w.hasShownCounter || r.script == "outwait" && strings.Contains(fmt.Sprint(value), "refused")
+	if n.refusalMovesPool && r.opened == forever && strings.Contains(fmt.Sprint(err), "READONLY") {
+		n.servesUntil = w.now()
+	}
 	if r.script == "watch" {
 		return value, err
 	}

@@ -251,7 +251,7 @@ var programs = slices.Concat([]*program{
 		w.apply(func() { w.nodes[1].slotMoves = true })
 		takeTurns(w, func(p *process) { p.do(k, briefly) }, nil, nil)
 	}},
-}, recoveryPrograms, quorumPrograms, outagePrograms, failoverPrograms, promotionPrograms)
+}, recoveryPrograms, standbyPrograms, quorumPrograms, outagePrograms, failoverPrograms, promotionPrograms)
 
 // missesTheGrant keeps the first request of p from a node, and returns p.
 func missesTheGrant(p *process, node int) *process {

@@ -40,6 +40,8 @@ type replication struct {
 	replacedAt time.Duration
 	dialsUntil time.Duration // until then, new connections of the first process lead to it
 	keepsUntil time.Duration // the connections that it has
+
+	refusalMovesPool bool // the pool of the first process has one connection, which go-redis drops after a READONLY
 }
 
 // An ack is the latest report of a replica.

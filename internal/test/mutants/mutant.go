@@ -29,7 +29,7 @@ const (
 
 func catalogue() []Mutant {
 	return slices.Concat(
-		inScripts, inLocker, inStores, inFailoverGuard, inRecovery, inQuorum, inPromotion, onOldMaster,
+		inScripts, inLocker, inStores, inFailoverGuard, inRecovery, inMemory, inQuorum, inPromotion, onOldMaster,
 		inDefaults, forExplorer, forService, forTransport, forWaiting, forTenants,
 	)
 }

@@ -171,12 +171,12 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "lease-does-not-fall-back", Breaks: "rule 1",
-		File: "recovery.go", Old: "replaced == nil ||", New: "true ||",
+		File: "restore.go", Old: "replaced == nil ||", New: "true ||",
 		Test: explorer + "sentinels",
 	},
 	{
 		Name: "lease-falls-back-to-a-term-that-is-not-copied", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.terms.advance(term, replicatedBefore)", New: "r.terms.advance(term, replicatedBefore+clock.Now())",
+		File: "restore.go", Old: "r.terms.advance(term, replicatedBefore)", New: "r.terms.advance(term, replicatedBefore+clock.Now())",
 		Test: explorer + "sentinels",
 	},
 	{
@@ -191,7 +191,7 @@ var onOldMaster = []Mutant{
 	},
 	{
 		Name: "copy-of-the-earlier-master-counts", Breaks: "rule 1",
-		File: "recovery.go", Old: "r.terms = nil", New: "for i := range r.terms { r.terms[i].seenAt = -1 }",
+		File: "restore.go", Old: "r.terms = nil", New: "for i := range r.terms { r.terms[i].seenAt = -1 }",
 		Test: explorer + "sentinels-after-a-promotion",
 	},
 	{

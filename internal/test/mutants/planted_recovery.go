@@ -94,7 +94,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "restorations-outlive-close", Breaks: "rule 9",
-		File: "recovery.go", Old: "!isDue || !h.isWatched()", New: "!isDue",
+		File: "restore.go", Old: "!isDue || !h.isWatched()", New: "!isDue",
 		Test: timeouts + "TestCloseEndsTheRestorationsThatWait",
 	},
 	{
@@ -114,7 +114,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "each-lease-gets-a-goroutine", Breaks: "rule 7",
-		File: "recovery.go", Old: "min(minRestorations+len(q.waiting)/2, maxRestorations)", New: "1 << 20",
+		File: "restore.go", Old: "min(minRestorations+len(q.waiting)/2, maxRestorations)", New: "1 << 20",
 		Test: timeouts + "TestThousandsOfKeysReturnToADistantServerWithFewGoroutines",
 	},
 	{
@@ -165,17 +165,17 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "renewal-before-the-watch-loses-the-lease", Breaks: "rule 7",
-		File: "recovery.go", Old: "!res.CanRestore ||", New: "true ||",
+		File: "restore.go", Old: "!res.CanRestore ||", New: "true ||",
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
 		Name: "failed-restoration-confirms-the-denial", Breaks: "rule 7",
-		File: "recovery.go", Old: "next.Verdict == backend.Denied", New: "next.Verdict != backend.Agreed",
+		File: "restore.go", Old: "next.Verdict == backend.Denied", New: "next.Verdict != backend.Agreed",
 		Test: timeouts + "TestADenialCountsOnlyOnceTheRestorationHasHadItsTime",
 	},
 	{
 		Name: "end-before-the-watch-reports-a-loss", Breaks: "rule 5",
-		File: "recovery.go", Old: "|| left <= 0 {", New: "|| true {",
+		File: "restore.go", Old: "|| left <= 0 {", New: "|| true {",
 		Test: explorer + "restart-before-the-end",
 	},
 	{
@@ -244,5 +244,81 @@ var inRecovery = []Mutant{
 		Name: "restoration-replaces-a-later-owner", Breaks: "I5",
 		File: restoreScript, Old: "'%x%-4fe7%-%x+%-%x+$'", New: "'.'",
 		Test: situations + "TestALaterOwnerThatRaisesNoCounterIsNotReplacedAfterARestart",
+	},
+}
+
+const sightingRules = "internal/recovery/sighting.go"
+
+// inMemory has a bug for each safeguard of what a process has seen.
+var inMemory = []Mutant{
+	{
+		Name: "standby-forgets-its-leader", Breaks: "I1, one owner",
+		File: "attempt.go", Old: "r.Seen = seen", New: "",
+		Test: explorer + "standby-after-a-flush",
+	},
+	{
+		Name: "standby-checks-only-one-node", Breaks: "I1, one owner",
+		File: "internal/node/recovery.go", Old: "a.seen == nil ||", New: "a.seen == nil || x.node.index > 0 ||",
+		Test: explorer + "standby-of-a-quorum",
+	},
+	{
+		Name: "standby-overlooks-its-slowest-node", Breaks: "I1, one owner",
+		File: sightingRules, Old: "len(known) < majority.Of(len(s.counters))", New: "len(known) < majority.Of(99)",
+		Test: timeouts + "TestTheStandbysOfAQuorumDoNotHideALossFromEachOther",
+	},
+	{
+		Name: "standby-overlooks-a-renewal", Breaks: "I1, one owner",
+		File: sightingRules, Old: "end = max(end, cmp.Or(s.lostAt, now).Add(ttl))", New: "",
+		Test: explorer + "standby-after-a-restart",
+	},
+	{
+		Name: "standby-believes-a-snapshot", Breaks: "I1, one owner",
+		File: sightingRules, Old: "counters[i], isFromSnapshot = earlier, true", New: "",
+		Test: explorer + "standby-after-a-snapshot",
+	},
+	{
+		Name: "renewal-leaves-the-counter-as-it-is", Breaks: "I1, one owner",
+		File: "internal/scripts/extend.lua", Old: "math.max(ARGV[2] + 0, 60000)", New: "ARGV[2]",
+		Test: explorer + "standby-after-a-snapshot",
+	},
+	{
+		Name: "deletion-looks-like-a-loss", Breaks: "rule 7",
+		File: "internal/scripts/outwait.lua", Old: "elseif isSetBack and ", New: "elseif ",
+		Test: explorer + "standby-after-a-deletion",
+	},
+	{
+		Name: "standby-outwaits-a-release", Breaks: "rule 7",
+		File: "internal/scripts/outwait.lua", Old: "redis.call('EXISTS', KEYS[#KEYS]) == 0", New: "true",
+		Test: timeouts + "TestWhenAWaiterTakesOverALockThatIsGone",
+	},
+	{
+		Name: "busy-key-is-sat-out", Breaks: "rule 7",
+		File: sightingRules, Old: "now.Sub(s.since) < minStay", New: "false",
+		Test: timeouts + "TestTheWaiterOfABusyKeyDoesNotSitOutALease",
+	},
+	{
+		Name: "success-is-forgotten", Breaks: "rule 4",
+		File: "once.go", Old: "l.recovers && !l.keysVary()", New: "false",
+		Test: explorer + "success-and-a-restart",
+	},
+	{
+		Name: "deleted-success-comes-back", Breaks: "rule 4",
+		File: "once.go", Old: "!known.IsLost(l.store.Epochs(h.redisKey), period, clock.Now())", New: "false",
+		Test: timeouts + "TestWhenAJobThatIsKnownToBeDoneRunsAgain",
+	},
+	{
+		Name: "old-deleted-success-comes-back", Breaks: "rule 4",
+		File: "internal/recovery/successes.go", Old: "!isNew || needsEmpty &&", New: "!isNew || needsEmpty && false &&",
+		Test: timeouts + "TestWhenAJobThatIsKnownToBeDoneRunsAgain",
+	},
+	{
+		Name: "server-that-was-running-is-overlooked", Breaks: "I1, one owner",
+		File: historyRules, Old: "e.Overlap = overlap", New: "",
+		Test: explorer + "server-that-was-running",
+	},
+	{
+		Name: "address-is-never-asked", Breaks: "I1, one owner",
+		File: "internal/recovery/monitor/address.go", Old: "successor.Predecessor != id && !hasReturned", New: "successor.Predecessor != id || !hasReturned",
+		Test: explorer + "address-that-moves",
 	},
 }
