@@ -28,7 +28,16 @@ const tradesAgainst = "43241fbc"
 
 // trades has at most eleven entries, each with a bound that can fail. One that loses leases or calls also stands in
 // "Weak spots" of design/costs.md.
-var trades = Trades{}
+var trades = Trades{
+	{
+		Situations: "^(convoy|expiries|releases)/(flush|restart|reboot)/", Figures: []Figure{LongestCall, TakeOver}, Factor: 1, Amount: 31,
+		Reason: "after a loss of data, a waiter sits out the lease that it has seen, which is at most a TTL",
+	},
+	{
+		Situations: "^convoy/(restart|reboot)/", Figures: []Figure{Requests}, Factor: 3.5,
+		Reason: "the same waiters go on asking during that time",
+	},
+}
 
 // Trades is a list of what is worse than in one release on purpose.
 type Trades []Trade
