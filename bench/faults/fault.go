@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -33,6 +34,7 @@ var faults = []fault{
 	{"the only Redis restarts empty", oneServer, restart},
 	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
 	{"the only Redis restarts empty while the holder is cut off", oneServer, restartWithoutHolder},
+	{"the same, but the other process is a standby that waits", oneServer, restartBesideStandby},
 	{"a failover loses the last writes", replicated, failover},
 }
 
@@ -158,6 +160,21 @@ func restartWithoutHolder(t *trial) outcome {
 	t.first.links[0].cut()
 	t.restart(t.servers[0])
 	return t.afterLoss()
+}
+
+// restartBesideStandby is like restartWithoutHolder, but the second worker has been waiting for some seconds.
+func restartBesideStandby(t *trial) outcome {
+	t.mustLock(t.first)
+	var fault sync.WaitGroup
+	defer fault.Wait()
+	fault.Go(func() {
+		sleep(t.ctx, 3*time.Second)
+		t.first.links[0].cut()
+		t.restart(t.servers[0])
+	})
+	o, _ := t.compete(2 * ttl)
+	o.toStop, o.noLock = o.noLock, 0 // as in holderCutOff
+	return o
 }
 
 // afterLoss lets the workers compete for a key that Redis has lost.
