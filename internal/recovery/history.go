@@ -131,6 +131,9 @@ type Policy struct {
 	// LastAnswer is when the server last answered the client, and LastFailure when a request last found
 	// it down. Each is 0 if that has not happened. They change too often to be part of the History.
 	LastAnswer, LastFailure clock.Instant
+
+	// LastAsked is when the latest request was made that has been answered. Unlike a late answer, it proves that the server was running.
+	LastAsked clock.Instant
 }
 
 // maxMinAge limits minAge. Without it, a TTL of a day would make each new process read the marker
@@ -331,7 +334,7 @@ func (h History) newEpoch(r Report, p Policy, asked, now clock.Instant) *Epoch {
 	if !r.HasLoadedKeys && (e.isFirstContact || isOtherMaster) {
 		e.fullPauseEnd, e.isDatedByMarker = min(e.fullPauseEnd, e.Started.Add(p.emptyAge())), false
 	}
-	if overlap := p.LastAnswer.Sub(e.Started); e.followsKnownEpoch && !isOtherMaster && overlap > AgeUncertainty {
+	if overlap := p.LastAsked.Sub(e.Started); e.followsKnownEpoch && !isOtherMaster && overlap > AgeUncertainty {
 		e.Overlap = overlap
 	}
 	e.HasAOF, e.Loaded, e.ServerStart = r.HasAOF, r.source(), r.Start

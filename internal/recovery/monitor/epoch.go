@@ -61,10 +61,11 @@ func (c EpochCheck) WithReport() EpochCheck {
 // policy returns the policy for c on s. The caller holds m.mu.
 func (m *Monitor) policy(s *server, c EpochCheck) recovery.Policy {
 	p := recovery.Policy{
-		RiskPeriod: c.riskPeriod, IsCluster: m.cfg.Client.Kind == transport.Cluster, LastAnswer: s.lastAnswer, LastFailure: s.lastFailure,
+		RiskPeriod: c.riskPeriod, IsCluster: m.cfg.Client.Kind == transport.Cluster,
+		LastAnswer: s.lastAnswer, LastAsked: s.lastAsked, LastFailure: s.lastFailure,
 	}
 	if m.cfg.Client.RenamesKeys.Load() { // The answer may have been another shard's, so it shows no more than a failure.
-		p.LastAnswer, p.LastFailure = 0, max(s.lastAnswer, s.lastFailure)
+		p.LastAnswer, p.LastAsked, p.LastFailure = 0, 0, max(s.lastAnswer, s.lastFailure)
 	}
 	return p
 }
@@ -204,7 +205,8 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
 	now := clock.Now()
-	defer func() { s.lastAnswer = now }() // afterwards, because a new epoch needs the last answer of the previous one
+	// This comes afterwards, because a new epoch needs the last answer of the previous one.
+	defer func() { s.lastAnswer, s.lastAsked = now, max(s.lastAsked, c.Made) }()
 	fields, _ := reply.([]any)
 	if tag, _ := scripts.At[string](fields, 0); tag != "epoch" || len(fields) != 3 {
 		// There is no report, usually because the fingerprint has matched.

@@ -55,7 +55,7 @@ type server struct {
 	stale   staleCheck
 	warning error // says which part of the recovery the server does not support, or is nil
 
-	lastAnswer, lastFailure clock.Instant // see recovery.Policy
+	lastAnswer, lastAsked, lastFailure clock.Instant // see recovery.Policy
 
 	triedMarkers map[[2]string]bool // by KeyPrefix and the ID of the epoch: see ClaimMarker
 
