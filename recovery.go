@@ -103,10 +103,10 @@ func (a *acquisition) noteSighting(f *failure) {
 	}
 	seen, now := a.sighting(), clock.Now()
 	f.sitsOut = lost != nil && seen != nil && free >= majority.Of(len(f.votes))
-	switch {
-	case left > 0 && owner.IsFenced(f.owner):
+	switch isHeld := held >= majority.Of(len(f.votes)); {
+	case left > 0 && owner.IsFenced(f.owner) && (isHeld || lost == nil): // Beside a loss, a minority may have missed renewals.
 		seen = seen.WithKey(f.owner, left, counters, now)
-	case held >= majority.Of(len(f.votes)): // The holder has a successor whose loss cannot be told.
+	case isHeld: // The holder has a successor whose loss cannot be told.
 		seen = nil
 	case lost != nil && seen != nil:
 		seen = seen.WithLoss(now)
