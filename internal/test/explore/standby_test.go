@@ -26,6 +26,34 @@ func flushAll(w *world, _ []entry) {
 	}
 }
 
+// A witness has what the answers could tell a standby about its leader.
+type witness struct {
+	furthest int64 // the latest expiry of the fencing counter that a refusal has shown
+	isGone   bool  // the last answer has shown a loss
+	isNews   bool  // the leader has set or renewed its key since that answer
+
+	// hasMissedTerm means that such news was lost without a trace: the next answer had the counter as the standby knew it,
+	// or showed the same loss again. docs/restarts.md lists both cases.
+	hasMissedTerm bool
+}
+
+func (s *witness) note(r *request, value any) {
+	fields, _ := value.([]any)
+	for len(fields) == 3 && (fields[0] == "epoch" || fields[0] == "evicts") {
+		value = fields[2]
+		fields, _ = value.([]any)
+	}
+	switch {
+	case r.script == "extend" || r.script == "restore":
+		s.isNews = s.isNews || value == int64(1)
+	case r.script == "outwait" && len(fields) > 0:
+		expiry, _ := fields[len(fields)-1].(int64)
+		isGone := fields[0] == "vanished"
+		s.hasMissedTerm = s.hasMissedTerm || s.isNews && (isGone && s.isGone || expiry == s.furthest)
+		s.furthest, s.isGone, s.isNews = max(s.furthest, expiry), isGone, false
+	}
+}
+
 // standsBy returns a program in which the leader is cut off for good when its key is lost. That happens just after its second
 // renewal, which the standby may not have seen. The snapshot is from the first term.
 //
@@ -54,7 +82,8 @@ func standsBy(lose func(w *world, snapshot []entry)) func(*world) {
 func (w *world) checkStandby(leader, standby *process, latest time.Duration) {
 	isBesideLeader := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.process == leader && h.relies() })
 	wasDelayed := slices.ContainsFunc(w.delayed, func(d delay) bool { return d.request.process == standby })
-	if isBesideLeader && w.hasShownCounter && !wasDelayed && !w.hasDeletedKeys {
+	isUnknowable := w.witness.hasMissedTerm && len(w.nodes) == 1 && len(w.plan) > 0
+	if isBesideLeader && w.witness.furthest > 0 && !isUnknowable && !wasDelayed && !w.hasDeletedKeys {
 		w.violate("rule 1: a standby has started beside the leader that it has seen")
 	}
 	w.requireWithoutFaults(w.now() <= latest, "rule 7: a standby has waited for longer than the lost lease")

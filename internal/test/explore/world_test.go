@@ -39,7 +39,7 @@ type world struct {
 	idles            bool // the present pause is a long one
 	hasLostKeys      bool // to a fault
 	hasDeletedKeys   bool // an operator has deleted one
-	hasShownCounter  bool // a refusal has told a waiter the fencing counter
+	witness          witness
 	hasLostOtherKeys bool // to one that is no restart with the recovery
 	mayOverlap       bool // that fault is outside the guarantees, or a restart with a guard
 	hasCountersAhead bool // of all clocks
