@@ -77,9 +77,10 @@ func TestAnOverloadedServiceIsUnavailableAndRejectsNothing(t *testing.T) {
 func TestCheckDoesNotBlameSettingsForAnOverload(t *testing.T) {
 	t.Parallel()
 	server := redistest.Start(t, durable...)
-	for _, command := range []string{"info", "time", "publish"} {
+	// Without INFO, the server may evict or lose locks unnoticed.
+	for command, severity := range map[string]distlock.Severity{"info": distlock.Risky, "time": distlock.Advice, "publish": distlock.Advice} {
 		findings := check(t, checkConfig, redistest.NewClient(t, refusing(t, server.Addr(), overloads[0], isCommand(command))))
-		require.Contains(t, requireFindingOf(t, findings, distlock.Advice, overloads[0]).Remedy, "check again")
+		require.Contains(t, requireFindingOf(t, findings, severity, overloads[0]).Remedy, "check again")
 	}
 	findings := check(t, checkConfig, redistest.NewClient(t, refusing(t, server.Addr(), overloads[0], redistest.IsScript)))
 	requireFindingOf(t, findings, distlock.Risky, overloads[0])
