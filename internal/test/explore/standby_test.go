@@ -82,8 +82,8 @@ func standsBy(lose func(w *world, snapshot []entry)) func(*world) {
 func (w *world) checkStandby(leader, standby *process, latest time.Duration) {
 	isBesideLeader := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.process == leader && h.relies() })
 	wasDelayed := slices.ContainsFunc(w.delayed, func(d delay) bool { return d.request.process == standby })
-	isUnknowable := w.witness.hasMissedTerm && len(w.nodes) == 1 && len(w.plan) > 0
-	if isBesideLeader && w.witness.furthest > 0 && !isUnknowable && !wasDelayed && !w.hasDeletedKeys {
+	isUnknowable := len(w.plan) > 0 && (w.witness.furthest == 0 || w.witness.hasMissedTerm && len(w.nodes) == 1)
+	if isBesideLeader && !isUnknowable && !wasDelayed && !w.hasDeletedKeys {
 		w.violate("rule 1: a standby has started beside the leader that it has seen")
 	}
 	w.requireWithoutFaults(w.now() <= latest, "rule 7: a standby has waited for longer than the lost lease")

@@ -144,8 +144,9 @@ func TestAStandbyThatWasCutOffAllowsForTheRenewalsThatItHasMissed(t *testing.T) 
 func TestTheWaiterOfABusyKeyDoesNotSitOutALease(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		holdUnwatched(t, servers, time.Minute)
-		time.AfterFunc(100*time.Millisecond, func() { onAll(servers, "FLUSHALL") })
-		require.NoError(t, second(newLocker(t, distlock.Config{}, redistest.Clients(servers)...).WaitForLock(background, "k", 3*time.Second)))
+		time.AfterFunc(200*time.Millisecond, func() { onAll(servers, "FLUSHALL") })
+		pollsOften := distlock.Config{RetryDelay: 20 * time.Millisecond, MaxRetryDelay: 20 * time.Millisecond, NoWakeups: true}
+		require.NoError(t, second(newLocker(t, pollsOften, redistest.Clients(servers)...).WaitForLock(background, "k", 3*time.Second)))
 	})
 }
 
