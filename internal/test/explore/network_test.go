@@ -336,7 +336,7 @@ func (w *world) execute(r *request) (value any, err error) {
 	w.logf("%v, ARGV %.12s: %v", r, r.argv, briefAnswer{cmp.Or[any](err, value)})
 
 	n.noteReport(r, value)
-	w.witness.note(r, value)
+	n.witness.note(r, value, w.now())
 	if n.refusalMovesPool && r.opened == forever && strings.Contains(fmt.Sprint(err), "READONLY") {
 		n.servesUntil = w.now()
 	}

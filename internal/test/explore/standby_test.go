@@ -26,31 +26,37 @@ func flushAll(w *world, _ []entry) {
 	}
 }
 
-// A witness has what the answers could tell a standby about its leader.
+// A witness has what the answers of one node could tell a standby about its leader.
 type witness struct {
-	furthest int64 // the latest expiry of the fencing counter that a refusal has shown
-	isGone   bool  // the last answer has shown a loss
-	isNews   bool  // the leader has set or renewed its key since that answer
+	term   time.Duration // the latest end of the lease that the node has confirmed to the leader
+	end    time.Duration // the latest one that a refusal with the fencing counter has shown
+	isGone bool          // the last answer has shown a loss
+	isNews bool          // the leader has set or renewed its key since that answer
 
-	// hasMissedTerm means that such news was lost without a trace: the next answer had the counter as the standby knew it,
-	// or showed the same loss again. docs/restarts.md lists both cases.
+	// hasMissedTerm means that such news was lost without a trace: a later answer had a key that lacked the term, but
+	// was no older than the standby knew it, or it showed a loss again. docs/restarts.md lists both cases.
 	hasMissedTerm bool
 }
 
-func (s *witness) note(r *request, value any) {
+func (s *witness) note(r *request, value any, now time.Duration) {
 	fields, _ := value.([]any)
 	for len(fields) == 3 && (fields[0] == "epoch" || fields[0] == "evicts") {
 		value = fields[2]
 		fields, _ = value.([]any)
 	}
 	switch {
-	case r.script == "extend" || r.script == "restore":
-		s.isNews = s.isNews || value == int64(1)
-	case r.script == "outwait" && len(fields) > 0:
-		expiry, _ := fields[len(fields)-1].(int64)
+	case (r.script == "extend" || r.script == "restore") && value == int64(1):
+		lease, _ := time.ParseDuration(r.argv[1] + "ms")
+		s.term, s.isNews = max(s.term, now+lease), true
+	case r.script == "outwait" && len(fields) == 1:
 		isGone := fields[0] == "vanished"
-		s.hasMissedTerm = s.hasMissedTerm || s.isNews && (isGone && s.isGone || expiry == s.furthest)
-		s.furthest, s.isGone, s.isNews = max(s.furthest, expiry), isGone, false
+		s.hasMissedTerm = s.hasMissedTerm || s.isNews && isGone && s.isGone
+		s.isGone, s.isNews = isGone, false
+	case r.script == "outwait" && len(fields) == 6:
+		left, _ := fields[1].(int64)
+		end := now + time.Duration(left)*ms
+		s.hasMissedTerm = s.hasMissedTerm || end > s.end-100*ms && end < s.term-100*ms
+		s.end, s.isGone, s.isNews = max(s.end, end), false, false
 	}
 }
 
@@ -82,7 +88,13 @@ func standsBy(lose func(w *world, snapshot []entry)) func(*world) {
 func (w *world) checkStandby(leader, standby *process, latest time.Duration) {
 	isBesideLeader := slices.ContainsFunc(w.holders, func(h *holder) bool { return h.process == leader && h.relies() })
 	wasDelayed := slices.ContainsFunc(w.delayed, func(d delay) bool { return d.request.process == standby })
-	isUnknowable := len(w.plan) > 0 && (w.witness.furthest == 0 || w.witness.hasMissedTerm && len(w.nodes) == 1)
+	blind := 0
+	for _, n := range w.nodes {
+		if n.witness.end == 0 || n.witness.hasMissedTerm {
+			blind++
+		}
+	}
+	isUnknowable := len(w.plan) > 0 && 2*blind > len(w.nodes)
 	if isBesideLeader && !isUnknowable && !wasDelayed && !w.hasDeletedKeys {
 		w.violate("rule 1: a standby has started beside the leader that it has seen")
 	}

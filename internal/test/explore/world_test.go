@@ -39,7 +39,6 @@ type world struct {
 	idles            bool // the present pause is a long one
 	hasLostKeys      bool // to a fault
 	hasDeletedKeys   bool // an operator has deleted one
-	witness          witness
 	hasLostOtherKeys bool // to one that is no restart with the recovery
 	mayOverlap       bool // that fault is outside the guarantees, or a restart with a guard
 	hasCountersAhead bool // of all clocks
