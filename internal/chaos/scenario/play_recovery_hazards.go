@@ -68,9 +68,13 @@ func (s *stage) slowElders() hazard {
 }
 
 // lateNetwork has a rival that reaches the new servers only when they are older than the pause. It must pause nevertheless, because
-// the holders may have been away for as long.
+// the holders may have been away for as long. It has a prefix of its own: the marker of the other actors would prove that
+// the servers have been within reach.
 func (s *stage) lateNetwork() hazard {
+	prefix := s.cfg.KeyPrefix
+	s.cfg.KeyPrefix += "late:"
 	rival := s.newcomer("late rival")
+	s.cfg.KeyPrefix = prefix
 	rival.trouble(proxy.Faults{Refuse: true})
 	_, _ = rival.try("late") // Its request has failed long before the check, even if the call gives it up sooner.
 	return hazard{
