@@ -48,3 +48,10 @@ func (s *Server) Delete(name string) { s.locks.Delete(name) }
 // SetDown starts or ends an outage. While s is down, it answers nothing: requests fail with
 // [distlock.ErrUnavailable] after Config.NodeTimeout, and are never carried out. Leases keep running.
 func (s *Server) SetDown(down bool) { s.locks.SetDown(down) }
+
+// SetPartitioned starts or ends an outage for l alone, as if the network had cut off its process. The
+// requests of l fail as after [Server.SetDown], so its work is cancelled when its leases run out, and only
+// then can another Locker take them over. It does nothing if l is not a Locker of s.
+func (s *Server) SetPartitioned(l *distlock.Locker, partitioned bool) {
+	s.locks.SetPartitioned(l, partitioned)
+}

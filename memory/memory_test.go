@@ -144,3 +144,59 @@ func TestASoundServerHasNoFindings(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, findings)
 }
+
+func TestAPartitionCutsOffOneLocker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server, unrelated memory.Server
+		leader, _ := server.Locker(distlock.Config{})
+		standby, _ := server.Locker(distlock.Config{})
+		h, err := leader.Acquire(t.Context(), "k", distlock.WithAutoExtend())
+		require.NoError(t, err)
+
+		unrelated.SetPartitioned(standby, true)
+		server.SetPartitioned(leader, true)
+		server.SetDown(true)
+		server.SetDown(false) // The end of an outage ends no partition.
+		_, err = leader.TryAcquire(t.Context(), "free")
+		require.ErrorIs(t, err, distlock.ErrUnavailable)
+		next, err := standby.WaitForLock(t.Context(), "k", time.Minute)
+		require.NoError(t, err)
+		require.ErrorIs(t, h.Err(), distlock.ErrLost)
+		require.Greater(t, next.FencingToken(), h.FencingToken())
+
+		server.SetPartitioned(leader, false)
+		_, err = leader.TryAcquire(t.Context(), "free")
+		require.NoError(t, err)
+	})
+}
+
+func TestAPartitionedWaiterDelaysNoOtherAndGetsTheLockAfterwards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var server memory.Server
+		holder, _ := server.Locker(distlock.Config{})
+		h, err := holder.Acquire(t.Context(), "k")
+		require.NoError(t, err)
+		wait := func() (*distlock.Locker, chan error) {
+			l, _ := server.Locker(distlock.Config{})
+			done := make(chan error, 1)
+			go func() {
+				done <- l.Do(t.Context(), "k", func(context.Context) error { return nil }, distlock.WithWait(time.Minute))
+			}()
+			time.Sleep(100 * time.Millisecond)
+			return l, done
+		}
+		first, firstDone := wait()
+		_, secondDone := wait()
+
+		server.SetPartitioned(first, true)
+		released := time.Now()
+		require.NoError(t, h.Release(t.Context()))
+		require.NoError(t, <-secondDone)
+		require.Zero(t, time.Since(released))
+
+		time.Sleep(5 * time.Second)
+		require.Empty(t, firstDone)
+		server.SetPartitioned(first, false)
+		require.NoError(t, <-firstDone)
+	})
+}

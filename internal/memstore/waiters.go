@@ -29,6 +29,9 @@ func (s *store) Await(req backend.AwaitRequest) (stop func()) {
 	w := &waiter{store: s, since: clock.Now().Add(-req.CallerWaited), permits: req.Permits, wake: req.OnWake}
 	shouldTry := false
 	s.server.update(req.Key, func(k *key) {
+		if s.server.cutOff[s.locker] {
+			return // The waiter polls.
+		}
 		wasQueued := slices.ContainsFunc(k.waiters, func(other *waiter) bool { return other.store == s && other.permits >= w.permits })
 		k.dequeue(s)
 		k.enqueue(w)
