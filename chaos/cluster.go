@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -53,6 +54,7 @@ type Cluster struct {
 
 	mu      sync.Mutex
 	clients []*redis.Client
+	dialed  []*dialedClient
 	closed  bool
 }
 
@@ -67,8 +69,21 @@ func (c *Cluster) Nodes() []Node {
 	return nodes
 }
 
-// Clients returns nil: the program under test owns the clients.
-func (c *Cluster) Clients() []Client { return nil }
+// Clients returns a Client for each call of [Cluster.Dial] so far, in their order. A test cannot stop its own
+// goroutines, so [Pause] and [Kill] cut such a client off from all nodes, while its work and its timers go on:
+//
+//   - Pause holds back its requests, and sends them when it is healed, unless they have timed out.
+//   - Kill closes its connections, and lets each request fail until it is healed. Let it last for a TTL, or the
+//     client can still renew or release its leases afterwards.
+func (c *Cluster) Clients() []Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var clients []Client
+	for _, client := range c.dialed {
+		clients = append(clients, client)
+	}
+	return clients
+}
 
 // Prefix returns the options' Prefix. Faults that delete keys delete only those with this prefix.
 func (c *Cluster) Prefix() string { return c.prefix }
@@ -80,8 +95,18 @@ func (c *Cluster) Prefix() string { return c.prefix }
 //	locker, err := redlock.New(cluster.Dial(), cfg)   // a quorum
 //	locker, err := single.New(cluster.Dial()[0], cfg) // one node
 //
-// [Cluster.Close] closes the clients; they may be closed earlier.
-func (c *Cluster) Dial() []redis.UniversalClient { return c.dial(redis.NewClient) }
+// Together they are one of [Cluster.Clients]. [Cluster.Close] closes them; they may be closed earlier.
+func (c *Cluster) Dial() []redis.UniversalClient {
+	c.mu.Lock()
+	process := &dialedClient{name: "client " + strconv.Itoa(len(c.dialed)), conns: make(map[*dialedConn]bool)}
+	c.dialed = append(c.dialed, process)
+	c.mu.Unlock()
+	return c.dial(func(o *redis.Options) *redis.Client {
+		o.DialTimeout = 5 * time.Second // the default, which go-redis sets only in its copy of o
+		o.Dialer = process.wrap(redis.NewDialer(o))
+		return redis.NewClient(o)
+	})
+}
 
 func (c *Cluster) dial(newClient func(*redis.Options) *redis.Client) []redis.UniversalClient {
 	c.mu.Lock()

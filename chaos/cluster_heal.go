@@ -11,9 +11,12 @@ import (
 )
 
 // Heal ends all faults: all nodes run without errors, with correct clocks and without network
-// faults. Keys do not change. It retries until it has succeeded or ctx ends, and then returns what
+// faults, and no client is paused or killed. Keys do not change. It retries until it has succeeded or ctx ends, and then returns what
 // failed. A closed cluster cannot be healed.
 func (c *Cluster) Heal(ctx context.Context) error {
+	for _, client := range c.Clients() {
+		client.(*dialedClient).heal(ctx)
+	}
 	errs := make([]error, len(c.nodes))
 	var healing sync.WaitGroup
 	for i, n := range c.nodes {

@@ -16,7 +16,7 @@
 //	...
 //	err = locker.Do(ctx, "export", func(ctx context.Context) error {
 //		defer recorder.Section(name, "export")()
-//		return export(ctx)
+//		return recorder.Write(ctx, name, "export", export) // tests fencing; without it, return export(ctx)
 //	})
 //
 //	// When all have stopped:
@@ -36,7 +36,7 @@
 //   - Error replies: [Suffer], [FlushScripts]
 //   - Clocks: [JumpClock], [JumpClocks], [SkewClock]
 //   - Keys: [DeleteLock], [Evict], [FlushAll], [Usurp]
-//   - Clients, if the [World] has any: [Pause], [Kill]
+//   - Clients, such as those of [Cluster.Dial]: [Pause], [Kill]
 //
 // [Check] judges a [history.History] with limits of your choice, and returns a [history.Verdict].
 //

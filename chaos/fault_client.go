@@ -8,7 +8,7 @@ import (
 	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
-// Pause pauses a client and resumes it later.
+// Pause pauses a client and resumes it later. [Cluster.Clients] says what that means within one process.
 type Pause struct {
 	Client int
 	In     history.OpKind // operation during which to pause the client; "": at any time
@@ -37,7 +37,8 @@ func (f Pause) Inject(ctx context.Context, w World) (func(context.Context) error
 	return stopClient(ctx, c, effect.Stopped, c.Pause, c.Resume)
 }
 
-// Kill kills a client, which releases nothing. Another client replaces it.
+// Kill kills a client, which releases nothing. Another client replaces it. [Cluster.Clients] says what that
+// means within one process.
 type Kill struct {
 	Client int
 	In     history.OpKind // operation during which to kill the client; "": at any time

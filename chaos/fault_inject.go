@@ -36,6 +36,9 @@ func injectWithin(ctx context.Context, f Fault, w World, r *Recorder, patience t
 		nodes = w.Nodes()
 	}
 	r.noteNodes(nodes)
+	if w != nil && o.in.Client != "" {
+		r.noteClient(w, o.in.Client)
+	}
 	undo, err := f.Inject(context.WithValue(ctx, observationKey{}, o), w)
 	in := o.in
 	if isBuiltIn(f) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,9 +30,13 @@ type NemesisOptions struct {
 	// Default: the TTL of the first recorded lease. Set it if the program uses several.
 	TTL time.Duration
 
-	// Kinds replaces the default faults, including the outages: see [KindsOf]. After a fault that
-	// breaks an [Assumption], the sections of a correct program may overlap. The test's log names
-	// each kind that was never injected, or that no operation has met.
+	// Kinds replaces the default faults, including the outages: see [KindsOf]. Writes are held back only
+	// if it has "client-pause". After a fault that breaks a [history.Assumption], the sections of a correct
+	// program may overlap.
+	//
+	// A kind that cannot reach the program is left out, such as "tls" on nodes without TLS, or
+	// "client-pause" without a client of [Cluster.Dial]. The log says so at once, and the test fails if no
+	// other kind is left. At the end, the log names each kind that no operation has met.
 	Kinds []Kind
 
 	_ struct{}
@@ -45,6 +50,9 @@ type NemesisOptions struct {
 //  2. Two TTLs without faults, in which other clients take over.
 //  3. Three TTLs of faults from the seed, as by [Plan]: crashes, freezes, delays, partitions, lost
 //     replies, LOADING, READONLY and NOSCRIPT.
+//
+// If the program calls [Recorder.Write], a write is held back before and after the third step, while its
+// holder is paused for one TTL. To test fencing, let the program run for twenty TTLs.
 //
 // These faults break no assumption of the lock, so a correct program passes [Verify]. It has to expect
 // distlock.ErrUnavailable and distlock.ErrLost.
@@ -62,11 +70,23 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 	r.seed = o.Seed
 	r.asked = append(r.asked, rowsOf(o.kinds())...)
 	r.mu.Unlock()
+	if err := o.leaveOut(t, func(row history.Row) string { return whyNotOnNodes(w, row) }); err != nil {
+		t.Fatal(err)
+		return func() {} // for a TB whose Fatal returns
+	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var n Nemesis
 	done := make(chan error, 1)
-	go func() { done <- n.runRounds(ctx, w, r, o) }() // stop waits for it
+	go func() { // stop waits for it
+		setDefault(&o.TTL, awaitFirstLease(ctx, r)) // By then, the program has called Cluster.Dial.
+		if err := o.leaveOut(t, func(row history.Row) string { return whyNotOnClients(w, row) }); err != nil {
+			t.Errorf("%v", err)
+			done <- nil
+			return
+		}
+		done <- n.runRounds(ctx, w, r, o)
+	}()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		err := <-done
@@ -80,6 +100,47 @@ func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop fu
 	})
 	t.Cleanup(stop)
 	return stop
+}
+
+// leaveOut removes the kinds for which whyNot gives a reason, and logs that. It returns the reasons instead if
+// no kind is left.
+func (o *NemesisOptions) leaveOut(t testing.TB, whyNot func(history.Row) string) error {
+	var refusals []string
+	for _, row := range rowsOf(o.Kinds) {
+		if reason := whyNot(row); reason != "" {
+			refusals = append(refusals, fmt.Sprintf("chaos: the fault %v cannot reach this program: %s", row, reason))
+		}
+	}
+	if refusals == nil {
+		return nil
+	}
+	o.Kinds = slices.DeleteFunc(slices.Clone(o.Kinds), func(k Kind) bool { return whyNot(k.Row) != "" })
+	if len(o.Kinds) == 0 {
+		return errors.New(strings.Join(refusals, "\n"))
+	}
+	t.Logf("%s", strings.Join(refusals, "\n"))
+	return nil
+}
+
+// whyNotOnNodes returns why the nodes of w cannot have the faults of a row, or "" if that is not known.
+func whyNotOnNodes(w World, row history.Row) string {
+	c, isCluster := w.(*Cluster)
+	switch {
+	case !isCluster:
+	case row == history.TLSFailure && c.trusted == nil:
+		return "the nodes have no TLS; start them with ClusterOptions.TLS"
+	case c.login != nil && (row == history.CrashMemoryLost || row == history.OlderData):
+		return "existing servers are never restarted; use Embedded or Processes"
+	}
+	return ""
+}
+
+// whyNotOnClients is whyNotOnNodes for the faults of clients.
+func whyNotOnClients(w World, row history.Row) string {
+	if row.Traits().OfClient && len(w.Clients()) == 0 {
+		return "it acts on the clients of Cluster.Dial, and the program has none"
+	}
+	return ""
 }
 
 // logMissed names the rows that no operation has met, and says why faults were not possible.
@@ -133,13 +194,15 @@ const (
 
 // runRounds injects the faults that StartNemesis describes until ctx ends.
 func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o NemesisOptions) error {
-	setDefault(&o.TTL, awaitFirstLease(ctx, r))
-	seeds, nodes, kinds := rand.New(rand.NewPCG(o.Seed, 0)), len(w.Nodes()), o.kinds()
+	seeds := rand.New(rand.NewPCG(o.Seed, 0))
 	var outage []Planned
 	var takeOver time.Duration
 	if o.Kinds == nil {
-		takeOver = takeOverTTLs * o.TTL
-		outage = []Planned{{For: o.TTL, Fault: Partitioned{Nodes: 1<<nodes - 1, Way: WithReset}}}
+		takeOver, outage = takeOverTTLs*o.TTL, []Planned{{For: o.TTL, Fault: outageOf(w)}}
+	}
+	delayWrite := func() error { return nil }
+	if o.Kinds == nil || slices.Contains(rowsOf(o.Kinds), history.ClientPause) {
+		delayWrite = func() error { return n.delayWrite(ctx, w, r, o.TTL) }
 	}
 	for round := 0; ctx.Err() == nil; round++ {
 		awaitSection(ctx, r, o.TTL/4)
@@ -151,8 +214,13 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 			return fmt.Errorf("%w: no client had taken over after its first outage; "+
 				"run it for ten TTLs, or shorten the TTL of %v", errTooShort, o.TTL)
 		}
-		plan := Plan(seeds.Uint64(), kinds, nodes, len(w.Clients()), o.TTL, planTTLs*o.TTL)
-		if err := n.Run(ctx, plan, w, r); err != nil {
+		randomFaults := func() error { return n.Run(ctx, o.plan(seeds.Uint64(), w), w, r) }
+		for _, step := range []func() error{delayWrite, randomFaults, delayWrite} {
+			if err := step(); err != nil {
+				return err
+			}
+		}
+		if err := n.checkSupport(o.Kinds); err != nil {
 			return err
 		}
 		granted, _ := r.nextLease()
@@ -166,6 +234,36 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		return fmt.Errorf("%w: no fault was injected (%d skipped); run it for ten TTLs after its first lease", errTooShort, n.Skipped())
 	}
 	return nil
+}
+
+// plan draws the random faults of a round.
+func (o *NemesisOptions) plan(seed uint64, w World) []Planned {
+	clients := w.Clients()
+	plan := Plan(seed, o.kinds(), len(w.Nodes()), len(clients), o.TTL, planTTLs*o.TTL)
+	for i, p := range plan {
+		kill, isKill := p.Fault.(Kill)
+		if !isKill || kill.Client >= len(clients) {
+			continue
+		}
+		// The Locker of such a client lives on, and must not come back before its leases have expired.
+		if _, isDialed := clients[kill.Client].(*dialedClient); isDialed {
+			plan[i].For = max(p.For, o.TTL)
+		}
+	}
+	return plan
+}
+
+// checkSupport returns an error if the world has refused each of the kinds, so that no longer test would help.
+func (n *Nemesis) checkSupport(kinds []Kind) error {
+	reasons := n.Unsupported()
+	var refusals []error
+	for _, row := range rowsOf(kinds) {
+		if n.Injected() > 0 || reasons[row] == "" {
+			return nil
+		}
+		refusals = append(refusals, fmt.Errorf("chaos: the fault %v cannot reach this program: %s", row, phrase.Printable(reasons[row])))
+	}
+	return errors.Join(refusals...)
 }
 
 var errTooShort = errors.New("chaos: the test was too short")

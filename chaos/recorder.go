@@ -11,25 +11,29 @@ import (
 )
 
 // A Recorder records what happens in a test: the operations of Lockers with [Recorder.Trace], the
-// work that they protect with [Recorder.Section], and the faults of a nemesis or of [Inject]. Create
-// one with [NewRecorder]. Its methods are safe for concurrent use.
+// work that they protect with [Recorder.Section], its writes with [Recorder.Write], and the faults of a
+// nemesis or of [Inject]. Create one with [NewRecorder]. Its methods are safe for concurrent use.
 type Recorder struct {
 	now    func() time.Duration
 	boards sync.Map // of *effect.Board: see boardOf
+	writes writeLog
+	offers chan heldWrite // unbuffered; the nemesis receives from it when it wants to hold a write back
 
 	mu           sync.Mutex
 	h            history.History
 	releasing    map[string]history.Op // releases that have not returned, by token
 	sections     []check.Section       // in the order of their starts
 	openSections int
-	firstTTL     time.Duration // of the first lease; 0 before it
-	granted      chan struct{} // closed at the next lease; nil if nobody waits for one
-	seed         uint64        // of StartNemesis; 0 without it
-	asked        []history.Row // the kinds of faults of StartNemesis
-	traced       []string      // the clients of Trace
-	nodes        []watchedNode // of the clusters that have got faults
-	customNodes  []string      // the nodes that the program implements, whose requests cannot be seen
-	stalls       *stall.Log    // nil before the first call of Trace
+	delays       []check.Delay
+	firstTTL     time.Duration   // of the first lease; 0 before it
+	granted      chan struct{}   // closed at the next lease; nil if nobody waits for one
+	seed         uint64          // of StartNemesis; 0 without it
+	asked        []history.Row   // the kinds of faults of StartNemesis
+	traced       []string        // the clients of Trace
+	nodes        []watchedNode   // of the clusters that have got faults
+	customNodes  []string        // the nodes that the program implements, whose requests cannot be seen
+	dialed       []*dialedClient // that have got faults
+	stalls       *stall.Log      // nil before the first call of Trace
 }
 
 // NewRecorder returns a Recorder for a history that starts now.
@@ -41,7 +45,7 @@ func NewRecorder() *Recorder {
 // NewRecorderAt returns a Recorder that uses the caller's clock. now returns the time since the
 // start of the history.
 func NewRecorderAt(now func() time.Duration) *Recorder {
-	return &Recorder{now: now, releasing: make(map[string]history.Op)}
+	return &Recorder{now: now, releasing: make(map[string]history.Op), offers: make(chan heldWrite)}
 }
 
 // Now returns the time since the start of the history.
@@ -119,6 +123,7 @@ func (r *Recorder) historyLocked() *history.History {
 			h.Injections[i].End = h.Elapsed
 		}
 	}
+	r.nameClientsLocked(h.Injections)
 	return &h
 }
 

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -88,7 +89,31 @@ func (r *Recorder) isUnobservedLocked(client string) bool {
 	return len(r.customNodes) > 0 && !slices.ContainsFunc(r.customNodes, wasAsked)
 }
 
-// A tokenSet has the latest owner tokens in the requests to a node. The zero value is ready to use.
+// noteClient remembers the client of a fault for nameClientsLocked.
+func (r *Recorder) noteClient(w World, name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range w.Clients() {
+		if dialed, ok := c.(*dialedClient); ok && dialed.name == name && !slices.Contains(r.dialed, dialed) {
+			r.dialed = append(r.dialed, dialed)
+		}
+	}
+}
+
+// nameClientsLocked gives the faults of a client of [Cluster.Dial] the name under which [Recorder.Trace] records its
+// operations. If Lockers with several names share the client, it takes the first name.
+func (r *Recorder) nameClientsLocked(faults []history.Injection) {
+	for _, c := range r.dialed {
+		names := slices.Sorted(maps.Keys(c.tokens.owners(r.h.Ops)))
+		for i := range faults {
+			if in := &faults[i]; in.Client == c.name && len(names) > 0 {
+				in.Client, in.Fault = names[0], fmt.Sprintf("%s (%s)", in.Fault, strings.Join(names, ", "))
+			}
+		}
+	}
+}
+
+// A tokenSet has the latest owner tokens in the requests to a node, or of a client. The zero value is ready to use.
 type tokenSet struct {
 	mu           sync.Mutex
 	newer, older map[string]bool
@@ -108,6 +133,12 @@ func (s *tokenSet) add(request []string) {
 		s.newer, s.older = make(map[string]bool), s.newer
 	}
 	s.newer[request[i]] = true
+}
+
+func (s *tokenSet) has(token string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.newer[token] || s.older[token]
 }
 
 // owners returns the clients of ops that have a token in the set.

@@ -45,7 +45,10 @@ func (r *Recorder) Trace(client string) *distlock.Trace {
 				r.vote(vote)
 			}
 		},
-		Acquired: record(history.OpAcquire),
+		Acquired: func(e distlock.Event) {
+			r.writes.noteLease(client, e, r.now())
+			record(history.OpAcquire)(e)
+		},
 		Extended: record(history.OpExtend),
 		Lost:     record(history.OpSignal),
 		Released: record(history.OpRelease),

@@ -45,6 +45,7 @@ func (r *Recorder) inSection() bool {
 
 // Verify fails the test if
 //
+//   - the data has accepted a stale write, or after [StartNemesis] no write at all: see [Recorder.Write]
 //   - two sections of a key overlap, for whatever reason, unless they have different permits or shared
 //     leases: see [Recorder.Section]
 //   - a section goes on for more than a second after its lease and its grace, or runs although its
@@ -67,7 +68,7 @@ func (r *Recorder) inSection() bool {
 // Sections that overlap fail the test even after a stall, and the message then names the stall.
 //
 // If two clients that got in each other's way have different values of Config.KeyPrefix or different nodes,
-// the message names that difference, and no invariant.
+// the message names that difference.
 //
 // The log calls the program verified only if it has met a fault: see [Reached]. A program that uses the nodes
 // but misses all faults passes as "not verified". The log counts only the faults that were met, and
@@ -75,8 +76,11 @@ func (r *Recorder) inSection() bool {
 // [Node] yourself, let Name return the address that the clients use. Otherwise Verify cannot tell whether they
 // have met a fault, and only says so in the log.
 //
-// A test that passes but shows little gets a warning in the log: for example, if no two clients or
-// goroutines wanted the same key, as with a single worker or a key for each host.
+// The log of a test that passes also says what it could not show:
+//
+//   - in its first line, whether the work stops when its lease is lost. That takes work of two TTLs.
+//   - fencing, unless the data has refused a write that was held back
+//   - mutual exclusion, if no two clients or goroutines wanted the same key, as with a key for each host
 //
 // Letting a lease expire is no failure. [VerifyReleased] finds such leases.
 func Verify(t testing.TB, r *Recorder) {
@@ -105,6 +109,7 @@ func (r *Recorder) program() check.Program {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := check.Program{History: r.historyLocked(), Sections: slices.Clone(r.sections), FirstTTL: r.firstTTL}
+	p.Writes, p.Delays = r.writes.summary(), slices.Clone(r.delays)
 	isObserved := func(client string) bool { return !r.isUnobservedLocked(client) }
 	p.Asked, p.IsUnobserved = r.asked, len(r.traced) > 0 && !slices.ContainsFunc(r.traced, isObserved)
 	if r.stalls != nil {

@@ -3,6 +3,7 @@ package chaos_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/single"
 )
 
@@ -22,11 +24,10 @@ type spyTest struct {
 
 func (t *spyTest) Logf(format string, args ...any) { t.log += fmt.Sprintf(format+"\n", args...) }
 
-// verifyUnderSlowNode runs a correct program on client, while node 0 of the cluster is slow. Its nemesis has
-// only faults that the cluster does not support.
+// verifyUnderSlowNode runs a correct program on client, while node 0 of the cluster is slow. Its nemesis
+// injects nothing.
 func verifyUnderSlowNode(t *testing.T, cluster *chaos.Cluster, client redis.UniversalClient) *spyTest {
-	kinds, err := chaos.KindsOf("tls", "holder-crash")
-	require.NoError(t, err)
+	kinds := []chaos.Kind{{Row: history.NodeCrash, New: func(*rand.Rand, int, int, time.Duration) chaos.Fault { return nil }}}
 	spy, recorder := &spyTest{failingTest: failingTest{quietTest: quietTest{t}}}, chaos.NewRecorder()
 	locker, err := single.New(client, distlock.Config{NodeTimeout: 10 * second, Trace: recorder.Trace("web-1")})
 	require.NoError(t, err)
@@ -36,7 +37,7 @@ func verifyUnderSlowNode(t *testing.T, cluster *chaos.Cluster, client redis.Univ
 	require.NoError(t, err)
 	require.NoError(t, locker.Do(t.Context(), "k", func(context.Context) error { recorder.Section("web-1", "k")(); return nil }))
 	stop()
-	require.Contains(t, spy.log, "never injected: holder-crash, tls")
+	require.Contains(t, spy.log, "never injected: crash")
 	spy.text, spy.log = "", ""
 	chaos.Verify(spy, recorder)
 	return spy
@@ -65,7 +66,7 @@ func TestVerifyPassesAProgramThatReachesItsFaultsByAnyAddress(t *testing.T) {
 	for _, client := range append(cluster.Dial(), sidecar.Dial()...) {
 		spy := verifyUnderSlowNode(t, cluster, client)
 		require.Empty(t, spy.text)
-		require.Regexp(t, `^chaos: verified 1 lease, 1 section and 1 fault in \S+ \(never injected: holder-crash, tls\)`, spy.log)
+		require.Regexp(t, `chaos: verified 1 lease, 1 section and 1 fault in \S+ \(never injected: crash\)`, spy.log)
 	}
 }
 
@@ -75,7 +76,7 @@ func TestVerifyFindsTheReleaseOfAnExpiredLeaseThatReportsNoLoss(t *testing.T) {
 		trace.Acquired(e)
 		time.Sleep(time.Minute)
 		trace.Released(e)
-		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "invariant I5")
+		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "the release of a lost lease returns an error")
 	})
 }
 

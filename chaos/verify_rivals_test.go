@@ -58,6 +58,7 @@ func TestVerifyWarnsIfNoTwoWorkersWantedTheSameKey(t *testing.T) {
 			onStage(t, func(t *testing.T, s *stage) {
 				c.program(s)
 				_, keys, _ := strings.Cut(logOf(t, s.Recorder), warning)
+				keys, _, _ = strings.Cut(keys, "\n")
 				require.Equal(t, c.keys, keys)
 			})
 		})
@@ -80,7 +81,7 @@ func TestEqualKeysUnderDifferentPrefixesAreDifferentLocks(t *testing.T) {
 		failure := failureOf(t, chaos.Verify, s.Recorder)
 		require.Contains(t, failure, `sections of "k" overlap`)
 		require.Contains(t, failure, mismatch)
-		require.NotContains(t, failure, "invariant")
+		require.NotContains(t, failure, "guarantee")
 	})
 }
 
@@ -90,7 +91,7 @@ func TestVerifyFindsAViolationUnderOnePrefix(t *testing.T) {
 		s.try("a")
 		s.server.Delete("app:k")
 		s.try("b")
-		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "invariant I1")
+		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), "no two holders at one time")
 	})
 }
 
@@ -108,5 +109,5 @@ func TestVerifyNamesDifferentNodes(t *testing.T) {
 	failure := failureOf(t, chaos.Verify, recorder)
 	require.Regexp(t, `(?s)sections of "k" overlap.*"a" asked 127.* and "b" asked 127.*the same nodes`, failure)
 	require.Contains(t, failure, `leases of "k" conflict`)
-	require.NotContains(t, failure, "invariant")
+	require.NotContains(t, failure, "guarantee")
 }

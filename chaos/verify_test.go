@@ -172,7 +172,14 @@ func TestVerifyNamesTheMistake(t *testing.T) {
 			s.try("a")
 			time.Sleep(time.Minute)
 		},
-		"invariant I1 (no two holders at one time)": func(s *stage) { s.try("a"); s.server.Delete("k"); s.try("b") },
+		`broken its guarantee "no two holders at one time"`: func(s *stage) { s.try("a"); s.server.Delete("k"); s.try("b") },
+		"without taking the lock: it had released its lease at 1m0s": func(s *stage) {
+			h := s.try("a")
+			time.Sleep(time.Minute)
+			_ = h.Release(s.t.Context())
+			time.Sleep(time.Minute)
+			s.work("a", ms)
+		},
 		"and 97 more of this kind": func(s *stage) {
 			for range 100 {
 				s.Section("a", "k")
@@ -214,17 +221,15 @@ type loggingTest struct {
 
 func (t *loggingTest) Logf(format string, args ...any) { t.text += fmt.Sprintf(format, args...) }
 
-func TestVerifyWarnsOfSectionsThatAreTooShort(t *testing.T) {
-	for work, warns := range map[time.Duration]bool{0: true, 9 * time.Second: true, 10 * time.Second: false} {
-		onStage(t, func(t *testing.T, s *stage) {
-			chaos.StartNemesis(t, passiveWorld{}, s.Recorder, chaos.NemesisOptions{Seed: 1})
-			s.do("a", work)
-			time.Sleep(time.Minute)
-			log := &loggingTest{TB: t}
-			chaos.Verify(log, s.Recorder)
-			require.Equal(t, warns, strings.Contains(log.text, "no section lasted a TTL"), log.text)
-		})
+func TestWorkThatIgnoresItsContextFailsOrTheLogBeginsWithAWarning(t *testing.T) {
+	const warning = "chaos: this run could not test whether the work stops when its lease is lost"
+	for length := 100 * ms; length <= 2*second; length += 100 * ms {
+		spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error { return w.work(w.outer, length) })
+		require.True(t, spy.text != "" || strings.HasPrefix(spy.log, warning), "%v: %s", length, spy.log)
 	}
+	spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error { return w.work(w.held, 2*second) })
+	require.Empty(t, spy.text)
+	require.Regexp(t, "^chaos: (not )?verified", spy.log)
 }
 
 func TestVerifyWarnsOfSectionsWithOtherNamesThanTheLeases(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 // A World is the target of faults: nodes, and the clients that use them.
 type World interface {
 	Nodes() []Node
-	Clients() []Client // that may be paused and killed; none if the program under test owns the clients
+	Clients() []Client // that may be paused and killed
 }
 
 // A Node is a Redis server, real, embedded or simulated, and the network in front of it. Methods

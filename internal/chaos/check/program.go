@@ -22,6 +22,8 @@ type Program struct {
 	Seed     string        // says how to repeat the faults of a nemesis; "" without one
 	Asked    []history.Row // the kinds of faults that the nemesis had to choose from
 	Stalls   []stall.Stall // of the test's process, in order
+	Writes   Writes
+	Delays   []Delay
 
 	// IsUnobserved is set if nothing shows whether the clients use the nodes of the faults.
 	IsUnobserved bool
@@ -31,8 +33,8 @@ type Program struct {
 func (p Program) Verify() (message string, ok bool) {
 	v := newVerifier(p)
 	overlaps := v.findOverlaps()
-	failures := slices.Concat(describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps), v.violations(),
-		v.missingLeases(), v.missingSections())
+	failures := slices.Concat(v.brokenFences(), describeFirst(overlaps, v.describeOverlap), v.unprotectedSections(overlaps),
+		v.violations(), v.missingLeases(), v.missingSections())
 	hasMissedAll := len(v.met) == 0 && Counts(v.h)["faults"] > 0 && !p.IsUnobserved
 	// A program that uses the nodes can miss their faults by chance, and a seed must not fail it for that.
 	if len(failures) == 0 && v.seed != "" && hasMissedAll && !v.hasUsedNodes() {
@@ -71,7 +73,8 @@ type Section struct {
 // A section is a Section with the leases that it may have run under.
 type section struct {
 	Section
-	leases []*lease
+	leases    []*lease
+	isExcused bool // it continues the work of a write that was held back
 }
 
 // verifySlack is how late the goroutines of a test may run, apart from the stalls that were measured.
@@ -84,6 +87,8 @@ type verifier struct {
 	seed     string
 	firstTTL time.Duration
 	stalls   stalls
+	writes   Writes
+	delays   []Delay
 	met      map[history.Row]int         // faults that have met an operation
 	attempts map[clientKey][]*history.Op // acquisitions with any outcome, sorted by End
 	grants   map[clientKey][]*history.Op // the successful ones
@@ -100,6 +105,7 @@ func newVerifier(p Program) *verifier {
 		attempts: make(map[clientKey][]*history.Op), grants: make(map[clientKey][]*history.Op), lasting: make(map[clientKey][]*lease),
 	}
 	v.seed, v.firstTTL, v.stalls = p.Seed, p.FirstTTL, p.Stalls
+	v.writes, v.delays = p.Writes, p.Delays
 	for _, s := range p.Sections {
 		v.sections = append(v.sections, section{Section: s})
 	}
@@ -129,6 +135,7 @@ func newVerifier(p Program) *verifier {
 		}
 	}
 	v.assignLeases()
+	v.excuseDelays(p.Delays)
 	return v
 }
 
@@ -153,7 +160,7 @@ func (v *verifier) unprotectedSections(overlaps []overlap) []string {
 	}
 	var found []section
 	for i, s := range v.sections {
-		if !overlapped[i] && v.isUnprotected(s) {
+		if !overlapped[i] && !s.isExcused && v.isUnprotected(s) {
 			found = append(found, s)
 		}
 	}
@@ -233,8 +240,8 @@ func (v *verifier) violations() []string {
 		violations = slices.DeleteFunc(violations, func(x history.Violation) bool { return len(x.Clients) == 0 && x.Key == "" })
 	}
 	return append(firstN(mismatches, describedFailures), describeFirst(violations, func(x history.Violation) string {
-		return fmt.Sprintf("invariant %s (%s) is violated at %v:\n  %s",
-			x.Invariant, invariant.Describe(x.Invariant), phrase.Time(x.At), phrase.Printable(x.Text)) +
+		return fmt.Sprintf("the library has broken its guarantee %q at %v:\n  %s",
+			invariant.Describe(x.Invariant), phrase.Time(x.At), phrase.Printable(x.Text)) +
 			v.describeFaults(x.At-v.longest, x.At)
 	})...)
 }

@@ -11,10 +11,15 @@ import (
 )
 
 // uncheckedByVerify is what the records of a program's test do not show.
-const uncheckedByVerify = "your data, leaks, what is left in Redis, time limits, recovery, ErrHeld, skipped or repeated jobs"
+const uncheckedByVerify = "the values in your data, leaks, what is left in Redis, time limits, recovery, ErrHeld, skipped or repeated jobs"
 
-// success returns the message for a program in which nothing is wrong. Each warning follows a semicolon.
+// success returns the message for a program in which nothing is wrong.
 func (v *verifier) success(p Program) string {
+	return v.warnOfShortWork() + v.verdict(p) + "\nchaos: " + v.describeFencing()
+}
+
+// verdict says what a test that has passed has covered. Each warning follows a semicolon.
+func (v *verifier) verdict(p Program) string {
 	met := 0
 	for _, n := range v.met {
 		met += n

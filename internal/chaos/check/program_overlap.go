@@ -37,6 +37,9 @@ func (v *verifier) findOverlaps() []overlap {
 	var found []overlap
 	byKey := make(map[string][]int)
 	for i, s := range v.sections {
+		if s.isExcused {
+			continue
+		}
 		open := slices.DeleteFunc(byKey[s.Key], func(j int) bool { return v.sections[j].Next <= i })
 		if len(open) == 0 || v.admitted(append(open, i)) {
 			open = append(open, i)

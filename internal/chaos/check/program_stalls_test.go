@@ -28,7 +28,7 @@ func TestAStallExcusesOnlyTheDelayThatItCanHaveCaused(t *testing.T) {
 		"work that begins after the stall":  {stopped, work(3001*ms, 3002*ms), nil, ""},
 		"a signal after the stall":          {stopped, nil, signal, ""},
 		"a release whose hook ran too late": {stopped, nil, []history.Op{released(3000 * ms)}, ""},
-		"a late signal without a stall":     {nil, nil, signal, "I10"},
+		"a late signal without a stall":     {nil, nil, signal, "signalled in time"},
 		"work that goes on": {
 			stopped, work(20*ms, 4100*ms), nil, "(?s)ran without the lock.*use Do.*stalled 1 time",
 		},

@@ -39,17 +39,41 @@ func (v *verifier) size(faults int) string {
 
 // warnOfSections returns a warning if the sections show little, or "".
 func (v *verifier) warnOfSections() (text string) {
-	lastedATTL := func(s section) bool { return s.End-s.Start >= v.firstTTL }
 	switch {
 	case len(v.sections) == 0:
 		text = "; without Recorder.Section, the program's own work is not checked"
 	case len(v.leases) > 0 && !slices.ContainsFunc(v.sections, v.hasLeases):
 		text = "; no section has the client and the key of a lease, so only overlaps were checked"
-	case v.seed != "" && !slices.ContainsFunc(v.sections, lastedATTL):
-		text = "; no section lasted a TTL, so work that ignores its context may have gone unnoticed"
 	}
 	return text
 }
+
+// warnOfShortWork returns a line for the start of the log if the test would have passed work that ignores the end
+// of its lease, and otherwise "". Short work is over before its lease can end, whatever its context. The only
+// evidence is a section that has met the loss of its lease, and has stopped early.
+func (v *verifier) warnOfShortWork() string {
+	if v.seed == "" || !slices.ContainsFunc(v.sections, v.hasLeases) {
+		return ""
+	}
+	var longest time.Duration
+	for _, s := range v.sections {
+		longest = max(longest, min(s.End, v.h.Elapsed)-s.Start)
+	}
+	hasStopped := func(s section) bool {
+		l := v.lastLease(s, s.Start)
+		wasLost := l != nil && s.Start < l.end() && l.end() <= s.End && !l.endedByRelease() && !l.detached()
+		wasCutShort := s.End-s.Start < longest-v.firstTTL/2 // Otherwise the work may simply have been done.
+		return wasLost && wasCutShort && s.End <= v.stalls.afterRunning(l.end(), l.graceEnd()-l.end()+stopSlack)
+	}
+	if slices.ContainsFunc(v.sections, hasStopped) {
+		return ""
+	}
+	return fmt.Sprintf("chaos: this run could not test whether the work stops when its lease is lost, so it would pass work "+
+		"that uses the outer context. To test that, let the work last two TTLs (%v)\n", 2*v.firstTTL)
+}
+
+// stopSlack is how long the goroutine of a lease without a grace may need to notice that its context has ended.
+const stopSlack = 20 * time.Millisecond
 
 // describeFirst describes the first few failures, and counts the rest.
 func describeFirst[T any](failures []T, describe func(T) string) []string {
@@ -78,7 +102,10 @@ func (v *verifier) describeSection(s section, overlapAt time.Duration) string {
 		return fmt.Sprintf("%s, although its attempt had failed at %v: %s",
 			text, phrase.Time(failed.End), phrase.Truncate(phrase.Printable(failed.Err), textWidth))
 	case l == nil:
-		return text + "; no lease is recorded for this client and key at the start"
+		return text + " without taking the lock: no lease is recorded for this client and key at the start"
+	case l.releasedBefore(s.Start):
+		return fmt.Sprintf("%s without taking the lock: it had released its lease at %v, so put this work into Do too",
+			text, phrase.Time(l.releases[0].Start))
 	case l.endedByRelease():
 		return fmt.Sprintf("%s, but released its lease at %v", text, phrase.Time(l.end()))
 	case l.detached():

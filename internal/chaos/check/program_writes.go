@@ -1,0 +1,156 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lilith/distlock/internal/chaos/phrase"
+)
+
+// This file judges the writes of chaos.Recorder.Write.
+
+// A Grant is the lease of a write. Its zero value means that the lease is shared or unknown.
+type Grant struct {
+	Token   string
+	Fencing int64 // 0 without fencing
+	Permit  int
+	Order   int // in which the leases were recorded, from 1
+	At      time.Duration
+}
+
+// Follows reports whether g is a later lease than other. The fencing tokens decide if there are any, because a
+// hook that runs late can record a lease after its successor.
+func (g Grant) Follows(other Grant) bool {
+	if g.Fencing > 0 && other.Fencing > 0 {
+		return g.Fencing > other.Fencing
+	}
+	return other.Order > 0 && g.Order > other.Order
+}
+
+// A Write is one call of chaos.Recorder.Write.
+type Write struct {
+	Client, Key string
+	Lease       Grant
+	HasHandle   bool          // distlock.FromContext found a handle in its context
+	HeldSince   time.Duration // 0 if it was not held back
+	At          time.Duration // when it returned
+	Err         error
+}
+
+// A staleWrite was made after a later holder had written.
+type staleWrite struct{ stale, newer Write }
+
+// Writes sums up the writes of a program.
+type Writes struct {
+	UnderLeases int // how many have begun under a known lease that is not shared
+
+	count, accepted int
+	lastFailure     Write
+	staleRefused    int
+	lastRefusal     error
+	staleAccepted   []staleWrite
+}
+
+// Add counts w. newest is the write of the latest holder that had written when w was made.
+func (all *Writes) Add(w, newest Write) {
+	all.count++
+	if w.Err == nil {
+		all.accepted++
+	} else {
+		all.lastFailure = w
+	}
+	switch {
+	case !newest.Lease.Follows(w.Lease):
+	case w.Err == nil:
+		all.staleAccepted = append(all.staleAccepted, staleWrite{w, newest})
+	case w.HeldSince > 0: // Any other stale write may have failed only because its context had ended.
+		all.staleRefused, all.lastRefusal = all.staleRefused+1, w.Err
+	}
+}
+
+// A Delay is a time in which the nemesis held back a write of a client.
+type Delay struct {
+	Client     string
+	Start, End time.Duration // End is Forever while the write waits
+	Next       int           // as in a Section that ends at Start
+}
+
+// excuseDelays ends the sections of a client where its write was held back. The work could not stop while it waited, and
+// the pause has cost the client all of its leases. A section that begins just after the write still belongs to that work,
+// unless the client has taken the lock again.
+func (v *verifier) excuseDelays(delays []Delay) {
+	for _, d := range delays {
+		for i := range v.sections {
+			s := &v.sections[i]
+			switch {
+			case s.Client != d.Client:
+			case i < d.Next:
+				s.End, s.Next = min(s.End, d.Start), min(s.Next, d.Next)
+			case s.Start-verifySlack <= d.End:
+				l := v.lastLease(*s, s.Start)
+				s.isExcused = s.isExcused || l == nil || l.acquire.End <= d.Start
+			}
+		}
+	}
+}
+
+const (
+	whereTheTokenIs = "take the token from the context that Do, Once or Lead passes to the work: " +
+		"distlock.FromContext gives the token 0 for the outer context"
+	useTheFence = "make the write check the fencing token, and return an error if the data has seen a larger one, " +
+		"as docs/fencing.md shows"
+)
+
+// brokenFences describes the stale writes that the data has accepted, or that it has accepted no write at all.
+func (v *verifier) brokenFences() []string {
+	if w := v.writes; v.seed != "" && w.count > 0 && w.accepted == 0 {
+		return []string{fmt.Sprintf("no write succeeded, so the fence refuses the holder itself: the last of %d, by %q, failed with: %s"+
+			"\n  if its fencing token is 0, %s",
+			w.count, w.lastFailure.Client, describeError(w.lastFailure.Err), v.tokenRemedy(w.lastFailure))}
+	}
+	found := v.writes.staleAccepted
+	if len(found) == 0 {
+		return nil
+	}
+	stale, newer := found[0].stale, found[0].newer
+	text := fmt.Sprintf("the data of %q has no working fence: it accepted %s", stale.Key, phrase.Plural(len(found), "stale write"))
+	text += fmt.Sprintf("\n  %q wrote at %v, under a lease with the fencing token %d", newer.Client, phrase.Time(newer.At), newer.Lease.Fencing)
+	text += fmt.Sprintf("\n  %q wrote at %v, under an earlier lease with the token %d", stale.Client, phrase.Time(stale.At), stale.Lease.Fencing)
+	if stale.HeldSince > 0 {
+		text += fmt.Sprintf("; the test had held that write back since %v, as a pause would", phrase.Time(stale.HeldSince))
+	}
+	return []string{text + "\n  fix: " + useTheFence + "\n  if it does so already, " + v.tokenRemedy(stale)}
+}
+
+// tokenRemedy says why the fencing token of w may have been 0.
+func (v *verifier) tokenRemedy(w Write) string {
+	switch {
+	case v.l.Unfenced:
+		return "leave out Config.NoFencing, with which every token is 0"
+	case !w.HasHandle:
+		return whereTheTokenIs + ", and Write has got such a context"
+	}
+	return whereTheTokenIs
+}
+
+// describeFencing says in one sentence what a test that has passed shows about fencing.
+func (v *verifier) describeFencing() string {
+	const untested = "fencing was not tested, because "
+	switch w := v.writes; {
+	case w.staleRefused > 0:
+		return fmt.Sprintf("fencing works: the data refused %s, the last with: %s",
+			phrase.Plural(w.staleRefused, "stale write"), describeError(w.lastRefusal))
+	case w.count == 0:
+		return untested + "the program never called Recorder.Write"
+	case w.UnderLeases == 0:
+		return untested + "no call of Recorder.Write had the key of an exclusive lease"
+	case !slices.ContainsFunc(v.delays, func(d Delay) bool { return d.End != Forever }):
+		return untested + "no write was held back: run StartNemesis for twenty TTLs, with its default faults or with client-pause"
+	}
+	return untested + "no later holder wrote while a write was held back: run several workers on one key for twenty TTLs"
+}
+
+func describeError(err error) string {
+	return phrase.Truncate(phrase.Printable(err.Error()), textWidth)
+}
