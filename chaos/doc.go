@@ -16,14 +16,15 @@
 //	...
 //	err = locker.Do(ctx, "export", func(ctx context.Context) error {
 //		defer recorder.Section(name, "export")()
-//		return recorder.Write(ctx, name, "export", export) // tests fencing; without it, return export(ctx)
+//		return export(ctx)
 //	})
 //
 //	// When all have stopped:
 //	chaos.Verify(t, recorder)
 //	chaos.VerifyReleased(t, recorder)
 //
-// docs/testing.md has the whole test. go-redis logs each failed connection; logging.Disable of go-redis
+// To test your database's check of the fencing token, pass each write through [Recorder.Write].
+// docs/testing.md has the whole tests. go-redis logs each failed connection; logging.Disable of go-redis
 // keeps the output readable.
 //
 // # Faults of your choice

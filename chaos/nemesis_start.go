@@ -39,11 +39,11 @@ type NemesisOptions struct {
 	// other kind is left. At the end, the log names each kind that no operation has met.
 	Kinds []Kind
 
-	_ struct{}
+	delaysWrites bool // It is set before kinds are left out: an outage can stand in for the pause of a client.
 }
 
 // StartNemesis injects faults into w, such as a [Cluster], from the first lease that r records until
-// the test ends. It repeats a round of about seven TTLs, so give the program a short TTL:
+// the test ends. It repeats a round of seven to ten TTLs, so give the program a short TTL:
 //
 //  1. An outage of all nodes for one TTL, if possible just after work has begun. Holders lose
 //     their leases.
@@ -182,6 +182,7 @@ func (o *NemesisOptions) setDefaults() (err error) {
 		}
 	}
 	setDefault(&o.Seed, randomSeed())
+	o.delaysWrites = o.Kinds == nil || slices.Contains(rowsOf(o.Kinds), history.ClientPause)
 	return nil
 }
 
@@ -201,7 +202,7 @@ func (n *Nemesis) runRounds(ctx context.Context, w World, r *Recorder, o Nemesis
 		takeOver, outage = takeOverTTLs*o.TTL, []Planned{{For: o.TTL, Fault: outageOf(w)}}
 	}
 	delayWrite := func() error { return nil }
-	if o.Kinds == nil || slices.Contains(rowsOf(o.Kinds), history.ClientPause) {
+	if o.delaysWrites {
 		delayWrite = func() error { return n.delayWrite(ctx, w, r, o.TTL) }
 	}
 	for round := 0; ctx.Err() == nil; round++ {

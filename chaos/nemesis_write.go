@@ -6,26 +6,27 @@ import (
 	"time"
 )
 
-// laterWriteTTLs is how long the nemesis waits for a write, apart from the time that the work needs to get to it.
+// laterWriteTTLs is how long the nemesis waits for the write of a later holder, apart from the time that the work
+// needs to get to it.
 const laterWriteTTLs = 3
 
-// delayWrite holds back the next call of [Recorder.Write], and makes its holder lose the lease. It lets the
-// write go once a later holder has written. It does nothing for a program that has not called Write yet.
+// delayWrite holds back a call of [Recorder.Write], and makes its holder lose the lease. It lets the write go
+// once a later holder has written. It does nothing for a program that has not called Write yet.
 func (n *Nemesis) delayWrite(ctx context.Context, w World, r *Recorder, ttl time.Duration) error {
 	lead, hasWrites := r.writes.nextTrial()
 	if !hasWrites {
 		return nil
 	}
-	patience := laterWriteTTLs*ttl + lead
-	var held heldWrite
-	select {
-	case held = <-r.offers:
-		defer close(held.released)
-	case <-time.After(patience):
-		return nil
-	case <-ctx.Done():
+	held, ok := r.awaitWrite(ctx, ttl+lead)
+	if !ok { // A leader is long past the step of this trial.
+		r.writes.wantAnyStep()
+		held, ok = r.awaitWrite(ctx, 2*ttl)
+	}
+	if !ok {
 		return nil
 	}
+	defer close(held.released)
+	patience := laterWriteTTLs*ttl + min(r.Now()-held.Lease.At, laterWriteTTLs*ttl+lead)
 	// The library goes on renewing the lease of a write that waits. Only a fault can end that lease.
 	if err := n.Run(ctx, []Planned{{For: ttl, Fault: cutOffHolder(w, held.Lease.Token)}}, w, r); err != nil {
 		return err
@@ -43,6 +44,17 @@ func (n *Nemesis) delayWrite(ctx context.Context, w World, r *Recorder, ttl time
 			return nil
 		}
 	}
+}
+
+// awaitWrite returns the next write that may be held back, or false if none comes in time.
+func (r *Recorder) awaitWrite(ctx context.Context, patience time.Duration) (heldWrite, bool) {
+	select {
+	case held := <-r.offers:
+		return held, true
+	case <-time.After(patience):
+	case <-ctx.Done():
+	}
+	return heldWrite{}, false
 }
 
 // cutOffHolder returns a fault that keeps the holder of an owner token from the nodes. It hits all clients unless

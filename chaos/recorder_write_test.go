@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -202,4 +203,75 @@ func TestWithoutANemesisWriteOnlyCallsItsFunction(t *testing.T) {
 		require.Zero(t, s.Now())
 		chaos.Verify(t, s.Recorder)
 	})
+}
+
+func TestAWriteThatStallsIsLeftToTheFenceButLongWorkInsideAWriteIsNot(t *testing.T) {
+	var data row
+	var writes atomic.Int64
+	spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error {
+		return w.write(func(ctx context.Context) error {
+			if writes.Add(1) == 1 { // The first outage follows its grant.
+				time.Sleep(3 * second)
+			}
+			return data.claim(w.token())(ctx)
+		})
+	})
+	require.Empty(t, spy.text)
+
+	data = row{}
+	spy = runWorkers(t, chaos.NemesisOptions{}, func(w worker) error {
+		return w.write(func(ctx context.Context) error {
+			return errors.Join(w.work(w.outer, 2*second), data.claim(w.token())(ctx))
+		})
+	})
+	require.Contains(t, spy.text, "stop when the context ends")
+}
+
+func TestEachRowOfATransferMayHaveItsOwnFence(t *testing.T) {
+	var from, to row
+	spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error {
+		return errors.Join(w.write(from.claim(w.token())), w.work(w.held, 50*ms), w.write(to.claim(w.token())))
+	})
+	require.Empty(t, spy.text)
+	require.Contains(t, spy.log, "fencing works")
+}
+
+func TestACheckOfTheContextOrOfTheLeaseIsNoFence(t *testing.T) {
+	for _, check := range []func(context.Context) error{context.Cause, acceptAll} {
+		spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error {
+			return w.write(func(context.Context) error { return check(w.held) })
+		})
+		require.Contains(t, spy.log, "fencing was not tested, because a stale write failed before it reached the data")
+	}
+}
+
+func TestTheLastOfManyWritesIsTriedFirstAndTheLogNamesTheUntriedOnes(t *testing.T) {
+	turn := func(last func(worker) func(context.Context) error) func(worker) error {
+		var data row
+		return func(w worker) (err error) {
+			for range 6 {
+				err = errors.Join(err, w.write(data.claim(w.token())))
+			}
+			return errors.Join(err, w.write(last(w)))
+		}
+	}
+	spy := runWorkers(t, chaos.NemesisOptions{}, turn(func(worker) func(context.Context) error { return acceptAll }))
+	require.Contains(t, spy.text, "has no working fence")
+
+	var data row
+	spy = runWorkers(t, chaos.NemesisOptions{}, turn(func(w worker) func(context.Context) error { return data.claim(w.token()) }))
+	require.Empty(t, spy.text)
+	require.Regexp(t, `fencing was tested in part.*of the 7 writes under a lease, a longer run would also try number 1, 2`, spy.log)
+}
+
+func TestTheWritesOfALeaderAreHeldBack(t *testing.T) {
+	for _, every := range []time.Duration{10 * ms, 300 * ms, second} {
+		spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) (err error) {
+			for err == nil {
+				err = errors.Join(w.work(w.held, every), w.write(acceptAll))
+			}
+			return err
+		})
+		require.Contains(t, spy.text, "has no working fence", every)
+	}
 }

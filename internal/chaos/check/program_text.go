@@ -115,7 +115,7 @@ func (v *verifier) describeSection(s section, overlapAt time.Duration) string {
 	case v.stalls.during(l.end(), l.graceEnd()) && min(s.End, v.h.Elapsed) <= v.mustStopBy(l):
 		return fmt.Sprintf("%s, but its lease ended at %v, and a stall took its time to stop", text, phrase.Time(l.end()))
 	case len(l.extensions) == 0 && l.end() >= l.until(Forever)-UsualSlack: // Its timer may end it a little early.
-		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it", text, phrase.Time(l.end()))
+		return fmt.Sprintf("%s, but its lease expired at %v: use Do, which extends it, and pass on its context", text, phrase.Time(l.end()))
 	default:
 		return fmt.Sprintf("%s, but lost its lease at %v: stop when the context ends", text, phrase.Time(l.end()))
 	}

@@ -1,10 +1,17 @@
 package check
 
 import (
+	"context"
+	"database/sql"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
@@ -32,29 +39,44 @@ func (g Grant) Follows(other Grant) bool {
 type Write struct {
 	Client, Key string
 	Lease       Grant
+	Step        int           // 1 for the first write under its lease, and at most MaxSteps; 0 without a lease
 	HasHandle   bool          // distlock.FromContext found a handle in its context
 	HeldSince   time.Duration // 0 if it was not held back
 	At          time.Duration // when it returned
+	Took        time.Duration // without the time for which it was held back
 	Err         error
 }
+
+// MaxSteps limits the writes of a lease that count as different ones. A leader repeats the same few for ever.
+const MaxSteps = 8
 
 // A staleWrite was made after a later holder had written.
 type staleWrite struct{ stale, newer Write }
 
 // Writes sums up the writes of a program.
 type Writes struct {
-	UnderLeases int // how many have begun under a known lease that is not shared
+	Steps int // the largest Step so far
 
 	count, accepted int
+	steps           [MaxSteps + 1]stepSum
 	lastFailure     Write
+	staleAccepted   []staleWrite
 	staleRefused    int
 	lastRefusal     error
-	staleAccepted   []staleWrite
+	lastAbort       error // of a stale write that was held back, and then did not reach the data
 }
 
-// Add counts w. newest is the write of the latest holder that had written when w was made.
+// A stepSum sums up the writes with one Step.
+type stepSum struct {
+	count      int
+	took       time.Duration
+	wasRefused bool // a stale one
+}
+
+// Add counts w. newest is the write of the latest holder that had made the same step when w was made.
 func (all *Writes) Add(w, newest Write) {
-	all.count++
+	step := &all.steps[w.Step]
+	all.count, step.count, step.took = all.count+1, step.count+1, step.took+w.Took
 	if w.Err == nil {
 		all.accepted++
 	} else {
@@ -64,23 +86,44 @@ func (all *Writes) Add(w, newest Write) {
 	case !newest.Lease.Follows(w.Lease):
 	case w.Err == nil:
 		all.staleAccepted = append(all.staleAccepted, staleWrite{w, newest})
-	case w.HeldSince > 0: // Any other stale write may have failed only because its context had ended.
-		all.staleRefused, all.lastRefusal = all.staleRefused+1, w.Err
+	case w.HeldSince == 0: // Its context may have ended, so its error shows nothing.
+	case isAbort(w.Err):
+		all.lastAbort = w.Err
+	default:
+		all.staleRefused, all.lastRefusal, step.wasRefused = all.staleRefused+1, w.Err, true
 	}
 }
 
-// A Delay is a time in which the nemesis held back a write of a client.
+// isAbort reports whether a write has failed before the data could judge it. A check of the context or of the lease
+// is no fence, because a pause can follow that check.
+func isAbort(err error) bool {
+	_, isOfNetwork := errors.AsType[net.Error](err) // also context.DeadlineExceeded
+	return isOfNetwork || errors.Is(err, context.Canceled) || errors.Is(err, distlock.ErrLost) || errors.Is(err, sql.ErrTxDone)
+}
+
+// A Delay is a time in which a client waited for a write.
 type Delay struct {
 	Client     string
 	Start, End time.Duration // End is Forever while the write waits
 	Next       int           // as in a Section that ends at Start
+
+	// StalledStep is 0 if the nemesis held the write back. Otherwise it is the Step of a write that was under way when
+	// its context ended.
+	StalledStep int
 }
 
 // excuseDelays ends the sections of a client where its write was held back. The work could not stop while it waited, and
 // the pause has cost the client all of its leases. A section that begins just after the write still belongs to that work,
 // unless the client has taken the lock again.
+//
+// A busy machine can delay a write in the same way, and no context stops that. But a step that is slow as a rule contains
+// the work itself, which has to stop.
 func (v *verifier) excuseDelays(delays []Delay) {
 	for _, d := range delays {
+		step := v.writes.steps[d.StalledStep]
+		if d.StalledStep > 0 && step.took >= time.Duration(step.count)*v.firstTTL/4 {
+			continue
+		}
 		for i := range v.sections {
 			s := &v.sections[i]
 			switch {
@@ -105,8 +148,8 @@ const (
 // brokenFences describes the stale writes that the data has accepted, or that it has accepted no write at all.
 func (v *verifier) brokenFences() []string {
 	if w := v.writes; v.seed != "" && w.count > 0 && w.accepted == 0 {
-		return []string{fmt.Sprintf("no write succeeded, so the fence refuses the holder itself: the last of %d, by %q, failed with: %s"+
-			"\n  if its fencing token is 0, %s",
+		return []string{fmt.Sprintf("no write succeeded: the last of %d, by %q, failed with: %s"+
+			"\n  if the fence has refused it for the token 0, %s",
 			w.count, w.lastFailure.Client, describeError(w.lastFailure.Err), v.tokenRemedy(w.lastFailure))}
 	}
 	found := v.writes.staleAccepted
@@ -138,17 +181,35 @@ func (v *verifier) tokenRemedy(w Write) string {
 func (v *verifier) describeFencing() string {
 	const untested = "fencing was not tested, because "
 	switch w := v.writes; {
+	case w.lastAbort != nil && w.untriedSteps() != "":
+		return untested + "a stale write failed before it reached the data, with: " + describeError(w.lastAbort) +
+			"; let it use only the context that Write passes to it, and make the data check the token"
 	case w.staleRefused > 0:
-		return fmt.Sprintf("fencing works: the data refused %s, the last with: %s",
-			phrase.Plural(w.staleRefused, "stale write"), describeError(w.lastRefusal))
+		text := fmt.Sprintf("the data refused %s, the last with: %s", phrase.Plural(w.staleRefused, "stale write"), describeError(w.lastRefusal))
+		if untried := w.untriedSteps(); untried != "" && w.Steps < MaxSteps {
+			return fmt.Sprintf("fencing was tested in part: %s; of the %d writes under a lease, a longer run would also try number %s",
+				text, w.Steps, untried)
+		}
+		return "fencing works: " + text
 	case w.count == 0:
 		return untested + "the program never called Recorder.Write"
-	case w.UnderLeases == 0:
+	case w.Steps == 0:
 		return untested + "no call of Recorder.Write had the key of an exclusive lease"
-	case !slices.ContainsFunc(v.delays, func(d Delay) bool { return d.End != Forever }):
+	case !slices.ContainsFunc(v.delays, func(d Delay) bool { return d.End != Forever && d.StalledStep == 0 }):
 		return untested + "no write was held back: run StartNemesis for twenty TTLs, with its default faults or with client-pause"
 	}
 	return untested + "no later holder wrote while a write was held back: run several workers on one key for twenty TTLs"
+}
+
+// untriedSteps lists the steps of which the data has refused no stale write.
+func (all *Writes) untriedSteps() string {
+	var numbers []string
+	for i := 1; i <= all.Steps; i++ {
+		if !all.steps[i].wasRefused {
+			numbers = append(numbers, strconv.Itoa(i))
+		}
+	}
+	return strings.Join(numbers, ", ")
 }
 
 func describeError(err error) string {
