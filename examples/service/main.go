@@ -45,6 +45,7 @@ var (
 	prefix   = flag.String("prefix", "myapp:", "the `start` of all keys; on a Cluster, -failover-guard needs one such as {myapp}:")
 	ttl      = flag.Duration("ttl", 30*time.Second, "how long the lock of a dead machine lasts")
 
+	database   = flag.String("database", "", "the `URL` of a Redis that stores the orders; without it, shipping is only logged")
 	renewEvery = flag.Duration("renew-every", 0, "how often to renew locks, such as 250ms to notice a deleted key sooner")
 )
 
@@ -93,6 +94,15 @@ func run(ctx context.Context, w work) (err error) {
 		return err
 	}
 	defer client.Close()
+	if *database != "" {
+		options, err := redis.ParseURL(*database)
+		if err != nil { // The error is left out, because it may have a password.
+			return errors.New("-database is not a URL such as redis://host:6379")
+		}
+		db := redis.NewClient(options)
+		defer db.Close()
+		w.ship = newStore(db).shipOnce(w.ship)
+	}
 	lockLog := slog.Default()
 	if *master != "" {
 		lockLog = lockLog.With("master", *master) // go-redis does not tell the library this name

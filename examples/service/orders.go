@@ -29,7 +29,7 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout) // go on if the client disconnects
 	defer cancel()
-	ran, err := s.locker.TryDo(ctx, fmt.Sprint("order:", order), func(ctx context.Context) error {
+	ran, err := s.locker.TryDo(ctx, lockOf(order), func(ctx context.Context) error {
 		return s.ship(ctx, order)
 	}, distlock.WithWait(2*time.Second)) // also outlasts a short stall or a quick restart of Redis
 	switch {
@@ -48,3 +48,6 @@ func (s *service) shipOrder(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "try again later", http.StatusServiceUnavailable)
 	}
 }
+
+// lockOf returns the key of an order's lock.
+func lockOf(order uint64) string { return fmt.Sprint("order:", order) }

@@ -11,7 +11,8 @@ import (
 // The functions in this file stand for your work. Their context ends if the lock is lost.
 
 // ship must do nothing if the order is shipped already: the lock keeps out a request at the same time, not a
-// later one. Its writes must check the fencing token, or a process that was paused could still make them.
+// later one. Its writes must check the fencing token, or a process that was paused could still make them. With
+// -database, store.go does both for the order's record.
 func ship(ctx context.Context, order uint64) error {
 	slog.Info("shipping", "order", order, "fencing_token", distlock.FromContext(ctx).FencingToken())
 	return sleep(ctx, 4*time.Second) // longer than another request waits for the order
