@@ -99,10 +99,10 @@ func ExampleRun() {
 	// leases: true
 }
 
-// One scenario, with the library's default of no restart guard.
+// One scenario, with a TTL of your choice.
 func ExampleRun_scenario() {
 	report, err := chaos.Run(context.Background(), chaos.Options{
-		Scenarios: []string{"restart-without-data"}, Nodes: 3, TTL: 30 * time.Second, Guard: -1,
+		Scenarios: []string{"restart-without-data"}, Nodes: 3, TTL: 30 * time.Second,
 		Config: distlock.Config{NodeTimeout: 5 * time.Second},
 	})
 	if err != nil {

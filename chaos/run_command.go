@@ -12,7 +12,7 @@ import (
 
 // command returns the command line that repeats the run. It has no passwords, and does not name Options.Client.
 func (o *Options) command() string {
-	line := fmt.Sprintf("%s --seed %d --duration %v --clients %d", o.Command, o.Seed, o.Duration, o.Clients)
+	line := fmt.Sprintf("%s --seed %d", o.Command, o.Seed)
 	if len(o.Scenarios) > 0 {
 		line = o.Command + " --scenario " + strings.Join(o.Scenarios, ",")
 	}
@@ -22,6 +22,8 @@ func (o *Options) command() string {
 		}
 	}
 	addIf(slices.Contains(o.Scenarios, scenario.Aimed), "--seed %d", o.Seed)
+	addIf(len(o.Scenarios) == 0 && (o.Duration != defaultDuration || o.given.ttl), "--duration %v", o.Duration) // --ttl changes its default
+	addIf(len(o.Scenarios) == 0 && o.Clients != defaultClients, "--clients %d", o.Clients)
 	addIf(o.NoScenarios, "--no-scenarios")
 	addIf(o.Processes, "--processes")
 	addIf(!o.hasServers() && o.given.nodes, "--nodes %d", o.Nodes)
@@ -32,7 +34,7 @@ func (o *Options) command() string {
 	addIf(o.AllowDestructive, "--allow-destructive")
 	addIf(o.given.ttl, "--ttl %v", o.TTL)
 	addIf(o.Config.NodeTimeout != 0, "--node-timeout %v", o.Config.NodeTimeout)
-	addIf(o.given.guard, "--restart-guard %v", max(o.Guard, 0))
+	addIf(o.Guard > 0, "--restart-guard %v", o.Guard)
 	addIf(o.Config.MinReplicas != 0, "--min-replicas %d", o.Config.MinReplicas)
 	addIf(o.Config.FailoverGuard != 0, "--failover-guard %v", o.Config.FailoverGuard)
 	addIf(o.Config.NoFencing, "--no-fencing")

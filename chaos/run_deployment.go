@@ -24,13 +24,13 @@ type deployment struct {
 const otherClients = 3
 
 // deploymentsOf returns the deployments to test. The first is the one that o describes. If o leaves the choice
-// to the run, one node and an even quorum follow, with the library's default for the restart guard.
+// to the run, one node and an even quorum follow.
 func deploymentsOf(o Options) ([]*deployment, error) {
 	options := []Options{o}
 	if o.choosesNothing() {
 		for _, nodes := range []int{1, 4} {
 			other := o
-			other.Nodes, other.Guard, other.Clients = nodes, cmp.Or(o.Guard, -1), min(cmp.Or(o.Clients, otherClients), otherClients)
+			other.Nodes, other.Clients = nodes, min(cmp.Or(o.Clients, otherClients), otherClients)
 			other.Plain, other.Observe, other.isOther, other.clocksDiffer = true, nil, true, nodes > 1
 			options = append(options, other)
 		}

@@ -29,11 +29,11 @@ func TestARunThatIsLeftToChooseTestsOneNodeAndQuorumsOfBothParities(t *testing.T
 		}
 		return all
 	}
-	require.Equal(t, []string{"5 1s true", "1 0s false", "4 0s false"}, describe(Options{}))
+	require.Equal(t, []string{"5 0s true", "1 0s false", "4 0s false"}, describe(Options{}))
 	require.Equal(t, []string{"5 2s true", "1 2s false", "4 2s false"}, describe(Options{Guard: 2 * time.Second}))
-	require.Equal(t, []string{"3 1s false"}, describe(Options{Nodes: 3}))
-	require.Equal(t, []string{"1 1s true"}, describe(Options{Nodes: 1}))
-	require.Equal(t, []string{"5 1s true"}, describe(Options{Scenarios: []string{"failover"}}))
+	require.Equal(t, []string{"3 0s false"}, describe(Options{Nodes: 3}))
+	require.Equal(t, []string{"1 0s true"}, describe(Options{Nodes: 1}))
+	require.Equal(t, []string{"5 0s true"}, describe(Options{Scenarios: []string{"failover"}}))
 }
 
 func TestAViolationOnAnyDeploymentViolatesTheRun(t *testing.T) {

@@ -36,7 +36,7 @@ func TestScenariosRunOnAServerThatWasOncePromoted(t *testing.T) {
 	t.Parallel()
 	b := bench{chaos.Processes(t, 1), chaos.NewRecorder(), t}
 	require.NoError(t, b.inject(chaos.Failover{})())
-	result, err := chaos.Run(t.Context(), chaos.Options{URLs: b.URLs(), Scenarios: []string{"key-deleted"}, Guard: -1, TTL: 2 * time.Second})
+	result, err := chaos.Run(t.Context(), chaos.Options{URLs: b.URLs(), Scenarios: []string{"key-deleted"}, TTL: 2 * time.Second})
 	require.NoError(t, err)
 	require.Equal(t, report.NeedsFencing, result.Scenarios[0].Outcome, "%+v", result.Scenarios[0])
 	require.Empty(t, b.Dial()[0].Keys(t.Context(), "*").Val())

@@ -35,9 +35,8 @@ type Options struct {
 	Keys     int           // of plain locks, default 12; permits, readers, Once and Lead have one more each
 	TTL      time.Duration // of most leases, default 800 ms
 
-	// Guard is Config.RestartGuard: at least TTL, or negative for none. The default is 5/4 of TTL, but none on
-	// a Cluster, on existing servers with Config.FailoverGuard, and in Report.Others. Without a guard, the
-	// clients have the recovery from a restart or a failover, unless Config.NoRecovery is set.
+	// Guard is Config.RestartGuard, and at least TTL. 0 or less means none, as by default. The clients then have the
+	// recovery from a restart or a failover, unless Config.NoRecovery is set.
 	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys
@@ -89,10 +88,10 @@ type Options struct {
 
 	wordsOfCommand // for messages; without them, those for Go programs
 
-	given        struct{ nodes, ttl, guard bool } // which fields were not 0
-	logins       []*redis.Options                 // of the existing servers; that of Client is set by checkServers
-	isOther      bool                             // the deployment is one of Report.Others
-	clocksDiffer bool                             // those of the clients; no fault may then take a fencing counter
+	given        struct{ nodes, ttl bool } // which fields were not 0
+	logins       []*redis.Options          // of the existing servers; that of Client is set by checkServers
+	isOther      bool                      // the deployment is one of Report.Others
+	clocksDiffer bool                      // those of the clients; no fault may then take a fencing counter
 
 	id     uint32            // random: see prefix
 	locker server.LockerFunc // makes the clients' Lockers; nil: server.NewLocker
@@ -122,9 +121,11 @@ type Progress struct {
 const ServerPrefix = "distlock-chaos:"
 
 const (
-	defaultTTL   = 800 * time.Millisecond
-	maxKeyPrefix = 1024
-	maxReplicas  = 8
+	defaultDuration = 25 * time.Second
+	defaultClients  = 6
+	defaultTTL      = 800 * time.Millisecond
+	maxKeyPrefix    = 1024
+	maxReplicas     = 8
 )
 
 // setDefaults sets the fields that are zero, and returns an error if o is invalid.
@@ -141,15 +142,15 @@ func (o *Options) setDefaults() error {
 	if err := o.setServers(); err != nil {
 		return err
 	}
-	o.given.nodes, o.given.ttl, o.given.guard = o.Nodes != 0, o.TTL != 0, o.Guard != 0
+	o.given.nodes, o.given.ttl, o.Guard = o.Nodes != 0, o.TTL != 0, max(o.Guard, 0)
 	if len(o.KeyPrefix) > maxKeyPrefix {
 		return wording.Errorf(nil, "chaos: %s has %d bytes: it may have at most %d",
 			wording.ChaosKeyPrefix, len(o.KeyPrefix), maxKeyPrefix)
 	}
 	o.id = rand.Uint32()
-	setDefault(&o.Duration, 25*time.Second)
+	setDefault(&o.Duration, defaultDuration)
 	setDefault(&o.Nodes, 5)
-	setDefault(&o.Clients, 6)
+	setDefault(&o.Clients, defaultClients)
 	setDefault(&o.Keys, 12)
 	setDefault(&o.TTL, defaultTTL)
 	setDefault(&o.Command, "distlock chaos")
@@ -163,13 +164,7 @@ func (o *Options) setDefaults() error {
 	if o.TTL < 100*time.Millisecond || o.Duration < 0 {
 		return fmt.Errorf("chaos: Options.TTL is %v and Options.Duration is %v: leases must last 100ms at least, and the duration may not be negative", o.TTL, o.Duration)
 	}
-	switch _, isCluster := o.Client.(*redis.ClusterClient); {
-	case o.Guard == 0 && isCluster, // the library has no restart guard for one
-		o.Guard == 0 && o.hasServers() && o.Config.FailoverGuard > 0:
-		o.Guard = -1
-	case o.Guard == 0:
-		o.Guard = maxTTL(o.TTL, 0)
-	case o.Guard > 0 && o.Guard < o.TTL:
+	if o.Guard > 0 && o.Guard < o.TTL {
 		return wording.Errorf(nil, "chaos: %s is %v: it must be at least the TTL, %v", wording.ChaosGuard, o.Guard, o.TTL)
 	}
 	if o.locker == nil {
@@ -284,7 +279,7 @@ func (o *Options) kinds() []Kind {
 // many operations fit into a short run.
 func (o *Options) lockerConfig() (distlock.Config, error) {
 	c := o.Config
-	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), max(o.Guard, 0), new(distlock.Trace)
+	c.TTL, c.KeyPrefix, c.RestartGuard, c.Trace = o.TTL, o.prefix(), o.Guard, new(distlock.Trace)
 	c.Grace, c.RenewEvery = distlock.NoGrace, 0
 	if _, err := c.Validate(); err != nil {
 		return c, err
@@ -332,7 +327,7 @@ func (o *Options) longestPause() time.Duration {
 // limits returns the limits that the run's history is checked against.
 func (o *Options) limits(c distlock.Config) history.Limits {
 	l := history.Limits{
-		Slack: check.UsualSlack, Guarded: o.Guard > 0, Guard: max(o.Guard, 0), LongestTTL: maxTTL(o.TTL, o.Guard),
+		Slack: check.UsualSlack, Guarded: o.Guard > 0, Guard: o.Guard, LongestTTL: maxTTL(o.TTL, o.Guard),
 		DriftFactor: c.DriftFactor, Unfenced: c.NoFencing, Nodes: o.Nodes,
 	}
 	// The sum of the longest lease on a clock at half its rate, the time by which clocks are set

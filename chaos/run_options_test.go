@@ -40,3 +40,15 @@ func TestTheManualNamesEachScenario(t *testing.T) {
 		require.Contains(t, string(page), "| `"+name+"` |")
 	}
 }
+
+// A busy machine can make these scenarios inconclusive, but never violated.
+func TestTheScenariosOfARestartFindNoViolationWithTheDefaultConfig(t *testing.T) {
+	t.Parallel()
+	result, err := chaos.Run(t.Context(), chaos.Options{Nodes: 3, Scenarios: []string{"restart-without-data", "rolling-restart"}})
+	require.NoError(t, err)
+	require.Empty(t, result.Verdict.Violations)
+	require.Zero(t, result.Guard)
+	if rolling := result.Scenarios[1]; !rolling.Derailed {
+		require.Regexp(t, `^\d+ of [1-9]\d* calls failed`, rolling.Result)
+	}
+}

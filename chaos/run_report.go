@@ -143,9 +143,9 @@ func (o *Options) newReport(cfg distlock.Config, checked *serverCheck, stopped s
 	return &report.Report{
 		Layer: o.layer(), Seed: o.Seed, Command: o.command(), Began: time.Now(), Stopped: stopped,
 		Findings: checked.findings, Topology: checked.topology, Replicas: checked.replicas,
-		RestartLoses: checked.restartLoses, SupportsGuard: checked.supportsGuard, CannotConfirm: checked.cannotConfirm,
+		RestartLoses: checked.restartLoses, CannotConfirm: checked.cannotConfirm,
 		TTL: o.TTL, Guard: cfg.RestartGuard, NodeTimeout: cfg.NodeTimeout, MinReplicas: o.Config.MinReplicas, KeyPrefix: o.KeyPrefix,
-		UsersTTL: o.given.ttl, RunsGuard: o.hasServers() && !o.given.guard && o.Config.FailoverGuard == 0, Doubts: checked.doubts(),
+		UsersTTL: o.given.ttl, Doubts: checked.doubts(),
 		FailoverGuard: o.Config.FailoverGuard, Departures: departures(cfg), ClocksDiffer: o.clocksDiffer,
 		Matrix: new(history.Matrix), History: new(history.History), OnlyScenarios: len(o.Scenarios) > 0,
 	}

@@ -102,7 +102,7 @@ func (d *deployment) scenarioSetup() scenario.Setup {
 		Names: slices.Compact(slices.Sorted(slices.Values(o.Scenarios))), Seed: o.Seed, Nodes: o.Nodes, Config: d.cfg,
 		Existing: o.hasServers(), Embedded: o.layer() == "embedded",
 		NoReaders: d.checked.noReaders, Obstacle: d.checked.noExpiryWarning(),
-		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard, HasUsersGuard: o.given.guard && o.Guard > 0,
+		MinReplicas: o.Config.MinReplicas, FailoverGuard: o.Config.FailoverGuard,
 		Start: o.scenarioCluster, Dial: server.NewDialer(o.locker),
 	}
 	// Not below the prefix of the random faults, whose checks look at all keys there.
@@ -149,7 +149,12 @@ func (o *Options) scenarioCluster(prefix string) (*scenario.Cluster, error) {
 // forScenario returns c as a scenario uses it. c has no TLS.
 func (c *Cluster) forScenario() *scenario.Cluster {
 	sc := &scenario.Cluster{
-		Restart: func(ctx context.Context, i int) error { return c.nodes[i].Start(ctx, Empty) },
+		Restart: func(ctx context.Context, i int, withData bool) error {
+			if withData {
+				return c.nodes[i].Start(ctx, Kept)
+			}
+			return c.nodes[i].Start(ctx, Empty)
+		},
 		Direct: func(ctx context.Context, i int) (net.Conn, error) {
 			if e, ok := c.nodes[i].s.(*server.Embedded); ok {
 				return e.Pipe()

@@ -33,7 +33,6 @@ type serverCheck struct {
 	topology      string   // as in a report
 	replicas      int      // the most that a master has
 	restartLoses  string   // as in a report
-	supportsGuard bool     // as in a report
 	cannotConfirm bool     // as in a report
 	unknownPolicy []string // servers whose INFO does not show the eviction policy
 	timeless      []string // servers whose keys do not expire, as on a mock
@@ -71,15 +70,12 @@ func (o *Options) checkServers(ctx context.Context, cfg distlock.Config) (c serv
 	if err != nil {
 		return serverCheck{}, err
 	}
-	guard := o.examineDefaultGuard(ctx, clients, cfg, examined.Findings)
-	guard.explainFindings(&examined, words)
 	if c.replicas = examined.Replicas; examined.RestartLoses == table.Locks || !examined.MayLoseMore {
 		c.restartLoses = examined.RestartLoses.String()
 	}
 	c.findings = forReport(examined.Findings)
-	c.supportsGuard, c.cannotConfirm = examined.SupportsGuard, examined.CannotConfirm
+	c.cannotConfirm = examined.CannotConfirm
 	if err := tryLock(ctx, clients, cfg); err != nil {
-		guard.explainVotes(err)
 		return c, fmt.Errorf("%w: %w%s", errNoLock, reword.Error(err, words), o.loginHints(err, words))
 	}
 	// The check has also extended and released a lock, on each server.

@@ -42,12 +42,13 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 		rules    string
 		breakIt  []any
 		replicas int
+		guard    time.Duration
 	}{
 		"NOPERM":    {rules: "~myapp:* &* +@all"},
 		"KeyPrefix": {rules: "~myapp:* &* +@all"},
 		"WRONGPASS": {rules: "off"},
 		"+scan":     {rules: "~* " + lockRules},
-		"+info":     {rules: "~* &* +@all -info"},
+		"+info":     {rules: "~* &* +@all -info", guard: time.Minute},
 		"+ping":     {rules: "~* &* +@all -ping"},
 		"+del":      {rules: "~* &* +@all -del"},
 		"+pttl":     {rules: "~* &* +@all -pttl"},
@@ -62,7 +63,7 @@ func TestARunStopsBeforeItsFaultsIfTheServersDoNotWork(t *testing.T) {
 				s.Do(c.breakIt...)
 			}
 			result, err := chaos.Run(t.Context(), chaos.Options{
-				URLs: []string{url + patiently}, TTL: time.Minute, Config: distlock.Config{MinReplicas: c.replicas},
+				URLs: []string{url + patiently}, TTL: time.Minute, Guard: c.guard, Config: distlock.Config{MinReplicas: c.replicas},
 				Observe: func(chaos.Progress) { t.Error("the run has begun") },
 			})
 			require.ErrorContains(t, err, want)
@@ -102,13 +103,13 @@ func TestAPasswordInThePlaceOfTheUserIsNotReported(t *testing.T) {
 func briefRun(t *testing.T, urls ...string) chaos.Options {
 	kinds, err := chaos.KindsOf("slow")
 	require.NoError(t, err)
-	return chaos.Options{Seed: 1, URLs: urls, TTL: 400 * ms, Guard: -1, Duration: time.Second, Kinds: kinds, NoScenarios: true}
+	return chaos.Options{Seed: 1, URLs: urls, TTL: 400 * ms, Duration: time.Second, Kinds: kinds, NoScenarios: true}
 }
 
 func TestARunThatCannotReadTheEvictionPolicyIsInconclusive(t *testing.T) {
 	t.Parallel()
 	s, url := serverWithUser(t, "~* &* +@all -info")
-	for _, o := range []chaos.Options{briefRun(t, url), {URLs: []string{url}, Guard: -1, Scenarios: []string{"lease-moved"}}} {
+	for _, o := range []chaos.Options{briefRun(t, url), {URLs: []string{url}, Scenarios: []string{"lease-moved"}}} {
 		result, err := chaos.Run(t.Context(), o)
 		require.NoError(t, err)
 		require.Equal(t, report.Inconclusive, result.Conclusion())
@@ -233,12 +234,11 @@ func TestTheAdviceForAGuardNamesTheUsersTTLOrTheLibrarysDefault(t *testing.T) {
 	}
 	master.AwaitReplicas(2)
 	for ttl, want := range map[time.Duration]string{0: "at least 30s", 2 * time.Second: "at least 2s"} {
-		o := chaos.Options{URLs: []string{"redis://" + master.Addr()}, TTL: ttl, Guard: -1}
+		o := chaos.Options{URLs: []string{"redis://" + master.Addr()}, TTL: ttl}
 		o.Scenarios = []string{"failover"} // which is not played on existing servers
 		result, err := chaos.Run(t.Context(), o)
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(result.Findings), want)
-		require.True(t, result.SupportsGuard)
 	}
 }
 
@@ -260,6 +260,23 @@ func TestARunWithoutFencingAdvisesTokensOnlyTogetherWithTurningThemOn(t *testing
 	var text strings.Builder
 	require.NoError(t, result.WriteText(&text))
 	words := strings.Join(strings.Fields(text.String()), " ")
-	require.Contains(t, words, "two holders: leave out NoFencing (--no-fencing), on a server whose scripts may call TIME")
+	require.Contains(t, words, "fix: leave out NoFencing (--no-fencing), on a server whose scripts may call TIME")
 	require.NotContains(t, words, "check fencing tokens in the work")
+}
+
+// checkOnly returns the options of a run that only checks the servers, because it cannot play its scenario on them.
+func checkOnly(addrs ...string) chaos.Options {
+	o := chaos.Options{TTL: time.Minute, Scenarios: []string{"failover"}}
+	for _, addr := range addrs {
+		o.URLs = append(o.URLs, "redis://"+addr+patiently)
+	}
+	return o
+}
+
+func serverWithout(t *testing.T, commands ...string) string {
+	var args []string
+	for _, command := range commands {
+		args = append(args, "--rename-command", command, "hidden-"+command)
+	}
+	return redistest.Start(t, args...).Addr()
 }

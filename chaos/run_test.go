@@ -87,7 +87,7 @@ func TestARunHasEachKindOfLease(t *testing.T) {
 	}
 	for seed := uint64(1); seed <= 20 && len(missing) > 0; seed++ { // one run is enough, except on a busy machine
 		report, err := chaos.Run(t.Context(), chaos.Options{
-			Seed: seed, Duration: time.Second, Nodes: 1, Keys: 2, Guard: -1, Kinds: []chaos.Kind{}, Plain: true, NoScenarios: true,
+			Seed: seed, Duration: time.Second, Nodes: 1, Keys: 2, Kinds: []chaos.Kind{}, Plain: true, NoScenarios: true,
 		})
 		require.NoError(t, err)
 		require.Empty(t, report.Verdict.Violations)
@@ -193,7 +193,7 @@ func TestARunDetectsLeakedGoroutines(t *testing.T) {
 	t.Parallel()
 	kinds, err := chaos.KindsOf("noscript")
 	require.NoError(t, err)
-	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds, Guard: -1, NoScenarios: true}
+	o := chaos.Options{Seed: 4, Duration: 200 * time.Millisecond, Nodes: 1, Clients: 1, Keys: 1, Kinds: kinds, NoScenarios: true}
 	end := make(chan struct{})
 	defer close(end)
 	o.SetLocker(func(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
@@ -216,7 +216,7 @@ func TestALongRunRotatesKeysAndDropsOldOperations(t *testing.T) {
 	t.Parallel()
 	kinds, err := chaos.KindsOf("slow", "holder-crash")
 	require.NoError(t, err)
-	o := chaos.Options{Duration: 5 * time.Second, Nodes: 1, Clients: 3, Keys: 1, Guard: -1, TTL: 200 * time.Millisecond, Kinds: kinds}
+	o := chaos.Options{Duration: 5 * time.Second, Nodes: 1, Clients: 3, Keys: 1, TTL: 200 * time.Millisecond, Kinds: kinds}
 	o.NoScenarios = true
 	o.SetEpoch(400 * time.Millisecond)
 	for {

@@ -13,13 +13,13 @@ import (
 	"github.com/lilith/distlock/internal/recovery"
 )
 
-// An answer tells the owner of one deployment whether it is safe, and what to set. It follows
+// An answer tells the owner of one deployment what can still go wrong, and what to set. It follows
 // [deployment.Table], as Locker.Check does. Its texts are printable.
 type answer struct {
 	Deployment string
 	Verdict    string
 	Class      Outcome // CSS class
-	ToDo       []string
+	Risks      []risk
 
 	kind     deployment.Kind
 	unsafeIn []string               // the events that are known to lose locks
@@ -28,12 +28,16 @@ type answer struct {
 	has      deployment.Protections // those of deployment.Server.Confirms
 }
 
+// A risk is what a fault can do, with the one remedy that suits the deployment best. Locker.Check and the
+// table of the report have the alternatives.
+type risk struct{ Harm, Fix string }
+
 const (
-	replicated    = "a master with replicas, or a Cluster"
 	anyDeployment = "any deployment"
 
 	failover           = "failover" // scenarios
 	restartWithoutData = "restart-without-data"
+	rollingRestart     = "rolling-restart"
 )
 
 // answers returns an answer for each kind of deployment, the smallest first, and one for what concerns all.
@@ -59,7 +63,7 @@ func (r *Report) answers() []answer {
 	var all []answer
 	for i := range deployments {
 		if a := deployments[i].answer(); i > 0 && a.kind == all[len(all)-1].kind {
-			all[len(all)-1].merge(a, len(deployments[i].Nodes))
+			all[len(all)-1].merge(a)
 		} else {
 			all = append(all, a)
 		}
@@ -69,20 +73,18 @@ func (r *Report) answers() []answer {
 	} else if replicas != nil {
 		all = append(all, r.answerWithReplicas(replicas, false))
 	}
-	if slices.ContainsFunc(r.rows(), func(s row) bool { return s.Outcome == NeedsFencing }) {
+	if r.OK() && slices.ContainsFunc(r.rows(), func(s row) bool { return s.Outcome == NeedsFencing }) {
 		all = append(all, r.answerForAll())
 	}
 	return all
 }
 
-// merge makes a the answer for a further quorum, too. That one may have been tried with a guard, so it can only
-// make the answer worse.
-func (a *answer) merge(other answer, nodes int) {
-	name := fmt.Sprint(a.Deployment, " or ", nodes)
+// merge makes a the answer for a further quorum, too. The worse of the two stands.
+func (a *answer) merge(other answer) {
 	if slices.Index(byUrgency, other.Class) < slices.Index(byUrgency, a.Class) {
 		*a = other
 	}
-	a.Deployment = name
+	a.Deployment = string(deployment.Quorum)
 }
 
 // server returns what decides the kind of the report's own nodes.
@@ -102,91 +104,55 @@ func (r *Report) answer() answer {
 	againstEviction := phrase.Remedy(a.kind, deployment.Eviction, deployment.Values{}) // on a replica it is only risky
 	isMinor := func(f Finding) bool { return !f.Unsafe() && !strings.HasPrefix(f.Remedy, againstEviction) }
 	for _, f := range firstN(slices.DeleteFunc(r.groupedFindings(), isMinor), 2) {
-		remedy, _, _ := strings.Cut(f.Remedy, ". "+deployment.InTheFile)
-		a.addUnsafe("", phrase.Truncate(f.Problem, 2*textWidth)+": "+phrase.Truncate(remedy, 2*textWidth))
+		a.addUnsafe("", riskOf(f))
 	}
-	switch a.failover = a.kind.Against(deployment.Failover).Loses(a.has); {
-	case a.failover == deployment.Successes:
-		a.ToDo = append(a.ToDo, failoverLosesSuccesses)
-	case a.failover == deployment.Locks && r.CannotConfirm:
-		a.addFailover(r, r.limitHarm())
-	case a.failover == deployment.Locks && server.HasFailoverGuard:
-		a.addFailover(r, fmt.Sprintf("FailoverGuard needs a majority, so set MinReplicas (--min-replicas) to %d",
-			majority.OfReplicas(r.Replicas)))
-	case a.failover == deployment.Locks:
-		remedy := phrase.SetMinReplicas(strconv.Itoa(r.Replicas))
-		if server.Sharded || server.InQuorum {
-			remedy += ", and each master needs that many"
-		}
-		if r.Replicas == 1 {
-			remedy += phrase.WithOneReplica(r.limitHarm(), r.SupportsGuard)
-		}
-		a.addFailover(r, remedy)
-	}
+	a.failover = a.kind.Against(deployment.Failover).Loses(a.has)
+	a.addFailover(r, r.againstFailover(server))
 	a.addRestart(r)
-	if max(a.restart, a.failover) == deployment.Locks && r.Replicas > 0 && r.offersGuard() {
-		a.ToDo = append(a.ToDo, phrase.UseFailoverGuard(r.Replicas))
-	}
 	for _, s := range r.ownRows() {
-		isNew := !slices.ContainsFunc(a.ToDo, func(toDo string) bool { return strings.HasSuffix(toDo, phrase.Printable(s.Remedy)) })
-		if s.Outcome == NeedsSetting && s.Name != restartWithoutData && s.Name != randomFaults && isNew {
-			a.addUnsafe("", "two holders if "+s.Fault+": "+s.Remedy)
+		if s.Outcome == NeedsSetting && s.Name != restartWithoutData && s.Name != randomFaults {
+			a.addUnsafe("", risk{"a lock can get two holders if " + s.Fault, s.Remedy})
 		}
-	}
-	if r.Layer == "servers" && len(a.ToDo) > 0 {
-		a.ToDo = append(a.ToDo, "if "+deployment.Elsewhere(r.limitHarm()))
 	}
 	isOtherRisk := func(f Finding) bool {
 		return f.Severity == "risky" && !strings.Contains(f.Problem, "completion record")
 	}
 	if i := slices.IndexFunc(r.Findings, isOtherRisk); i >= 0 && len(a.unsafeIn) == 0 {
-		risk := phrase.Truncate(phrase.Printable(r.Findings[i].Problem), 2*textWidth)
-		a.ToDo = append(a.ToDo, "Check has found a further risk: "+risk)
-	}
-	if r.Layer == "servers" && r.Replicas+r.MinReplicas == 0 {
-		a.ToDo = append(a.ToDo, "no replica was seen; if a service hides some, "+phrase.SetMinReplicas(""))
+		a.add(riskOf(r.Findings[i]))
 	}
 	a.conclude(!r.OK(), len(r.ownDoubts()) > 0)
 	return a
 }
 
+// riskOf returns the short form of a finding of Locker.Check.
+func riskOf(f Finding) risk {
+	remedy, _, _ := strings.Cut(f.Remedy, ". "+deployment.InTheFile)
+	return risk{phrase.Truncate(f.Problem, 2*textWidth), phrase.Truncate(remedy, 2*textWidth)}
+}
+
 // answerWithReplicas returns the answer for the nodes of the scenario failover. A violation on one Redis is one
 // on them, too.
 func (r *Report) answerWithReplicas(s *Scenario, violated bool) answer {
-	a := answer{Deployment: replicated, kind: deployment.Replicated}
-	if strings.HasPrefix(s.Result, phrase.KeptItsLock) { // Its clients had the recovery, so any guard is of other nodes.
-		unguarded := *r
-		unguarded.Guard = 0
-		r = &unguarded
+	server := deployment.Server{Replicas: max(r.MinReplicas, 1), MinReplicas: r.MinReplicas, HasFailoverGuard: r.FailoverGuard > 0}
+	if server.HasFailoverGuard {
+		server.Replicas = 2 * r.MinReplicas
 	}
-	if s.Outcome == NeedsSetting {
-		a.addFailover(r, s.Remedy+phrase.AcceptFailovers)
+	a := answer{Deployment: "one replica", kind: deployment.Replicated, has: server.Confirms()}
+	if server.Replicas > 1 {
+		a.Deployment = fmt.Sprintf("a master with %d replicas", server.Replicas)
 	}
-	if r.FailoverGuard > 0 {
-		a.has, a.failover = deployment.FailoverGuard, deployment.Successes
-		a.ToDo = append(a.ToDo, fmt.Sprintf("keep at most %d replicas, so that MinReplicas makes a majority", 2*r.MinReplicas),
-			failoverLosesSuccesses)
-	}
+	a.failover = a.kind.Against(deployment.Failover).Loses(a.has)
+	a.addFailover(r, r.againstFailover(server))
 	a.addRestart(r)
-	switch {
-	case r.FailoverGuard > 0:
-	case s.Outcome == Passed:
-		a.ToDo = append(a.ToDo, "or, for locks alone, set FailoverGuard (--failover-guard) to the longest TTL",
-			"against a failover, keep MinReplicas at the number of replicas")
-	default:
-		a.ToDo = append(a.ToDo, phrase.UseFailoverGuard(2))
-	}
 	a.conclude(violated || s.Outcome == Broken, s.Outcome == NotRun)
 	return a
 }
 
 func (r *Report) answerForAll() answer {
-	a := answer{Deployment: anyDeployment, Verdict: "needs fencing tokens", Class: NeedsFencing, ToDo: []string{
-		"a long pause, a clock jump or a deleted key can give any lock two holders: " + r.useFencing(),
-	}}
+	a := answer{Deployment: anyDeployment, Verdict: "needs fencing", Class: NeedsFencing}
+	a.add(risk{"a GC pause, a clock jump or a deleted key can cause stale writes", r.useFencing()})
 	if r.Layer != "servers" { // Check has read their policy
-		remedy := phrase.Remedy(deployment.Single, deployment.Eviction, deployment.Values{})
-		a.ToDo = append(a.ToDo, "an eviction deletes keys: "+remedy)
+		a.add(risk{"an eviction can lose a lock", phrase.Remedy(deployment.Single, deployment.Eviction, deployment.Values{})})
 	}
 	return a
 }
@@ -205,19 +171,42 @@ func (r *Report) useFencing() string {
 // limitHarm returns what the work can do about a second holder.
 func (r *Report) limitHarm() string { return deployment.LimitHarm(!r.lacksFencing()) }
 
-// addUnsafe adds what to do about a known way to lose locks. event may be "".
-func (a *answer) addUnsafe(event deployment.Event, toDo string) {
-	a.unsafeIn, a.ToDo = append(a.unsafeIn, string(event)), append(a.ToDo, phrase.Printable(toDo))
+func (a *answer) add(x risk) {
+	a.Risks = append(a.Risks, risk{phrase.Printable(x.Harm), phrase.Printable(x.Fix)})
 }
 
-const (
-	restartLoses           = "a restart loses "
-	locksAndSuccesses      = "locks and completion records of Once: "
-	failoverLosesSuccesses = "a failover loses completion records of Once: make such jobs idempotent"
-)
+// addUnsafe adds a known way to lose locks. event may be "".
+func (a *answer) addUnsafe(event deployment.Event, x risk) {
+	a.unsafeIn = append(a.unsafeIn, string(event))
+	a.add(x)
+}
 
-func (a *answer) addFailover(r *Report, remedy string) {
-	a.addUnsafe(deployment.Failover, "a failover loses "+r.lostIn(deployment.Failover, a.kind)+remedy)
+// addFailover adds what a failover loses. fix is the remedy if that is locks.
+func (a *answer) addFailover(r *Report, fix string) {
+	switch a.failover {
+	case deployment.Successes:
+		a.add(risk{"a failover can repeat a job of Once", "make such jobs idempotent"})
+	case deployment.Locks:
+		a.addUnsafe(deployment.Failover, risk{"a failover can lose a lock" + r.lostIf(deployment.Failover), fix})
+	case deployment.Nothing:
+	}
+}
+
+// againstFailover returns the remedy for a failover that loses locks.
+func (r *Report) againstFailover(server deployment.Server) string {
+	switch {
+	case r.CannotConfirm:
+		return r.limitHarm()
+	case server.HasFailoverGuard:
+		return fmt.Sprintf("set Config.MinReplicas to %d, because FailoverGuard needs a majority", majority.OfReplicas(server.Replicas))
+	case server.Replicas == 1 && !server.InQuorum && !server.Sharded:
+		return "set Config.MinReplicas to 1. Locks then stop while either server is down. To keep them available, " + r.limitHarm() + " instead"
+	}
+	fix := "set Config.MinReplicas to " + strconv.Itoa(server.Replicas)
+	if server.Sharded || server.InQuorum {
+		fix += ", and give each master that many replicas"
+	}
+	return fix + deployment.ThenLocksStop
 }
 
 // addRestart adds what a restart loses on a's kind of deployment, with the settings and the persistence of r.
@@ -233,37 +222,38 @@ func (a *answer) addRestart(r *Report) {
 			a.restart, isKnown = loss, true
 		}
 	}
-	switch remedy := r.againstRestart(a.kind); {
-	case a.restart == deployment.Successes && a.hasFailoverGuard():
-		remedy = a.kind.Against(deployment.Restart).Remedy(has, deployment.Values{}).In(nil)
-		a.ToDo = append(a.ToDo, "a restart without data loses completion records of Once: "+remedy)
-	case a.restart == deployment.Successes && r.Layer == "servers" && !r.RunsGuard: // the user has the guard
-		remedy = phrase.Remedy(a.kind, deployment.Restart, deployment.Values{})
-		a.ToDo = append(a.ToDo, "a restart without data loses completion records of Once: "+remedy)
+	fix := turnOnPersistence + map[deployment.Kind]string{
+		deployment.Replicated: " on each master and replica", deployment.Cluster: " on each master and replica",
+		deployment.Quorum: " on each master",
+	}[a.kind]
+	event := "a restart"
+	hasRecovery := r.Layer != "servers" && r.lostIf(deployment.Restart) != "" // Existing servers may not support it.
+	if a.kind == deployment.Quorum && hasRecovery {
+		event = "parallel restarts"
+	}
+	switch {
 	case a.restart == deployment.Successes:
-		a.ToDo = append(a.ToDo,
-			"a restart without data loses completion records of Once, and without the guard also locks: "+remedy)
+		a.add(risk{"a restart without data can repeat a job of Once", fix})
 	case a.restart == deployment.Locks && isKnown:
-		a.addUnsafe(deployment.Restart, restartLoses+r.lostIn(deployment.Restart, a.kind)+remedy)
+		a.addUnsafe(deployment.Restart, risk{event + " can lose a lock" + r.lostIf(deployment.Restart), fix})
 	case a.restart == deployment.Locks:
-		a.ToDo = append(a.ToDo, "a restart without data is untested; it would lose "+r.lostIn(deployment.Restart, a.kind)+remedy)
+		a.add(risk{"a restart without data was not tested, and can lose a lock", fix})
 	}
 }
 
-// lostIn returns what a restart or a failover loses if no setting prevents it, as the start of a remedy.
-func (r *Report) lostIn(event deployment.Event, kind deployment.Kind) string {
-	const successes = ", and completion records of Once: "
+const turnOnPersistence = "turn on AOF persistence"
+
+// lostIf returns the condition on which a restart or a failover loses a lock, or "" if there is none.
+func (r *Report) lostIf(event deployment.Event) string {
 	switch {
-	case slices.Contains(r.Departures, "NoRecovery"), r.FailoverGuard > 0, r.Guard > 0 && !r.RunsGuard:
-		return locksAndSuccesses // A guard replaces the recovery, even where it does not suffice.
+	case slices.Contains(r.Departures, "NoRecovery"), r.FailoverGuard > 0, r.Guard > 0:
+		return "" // A guard replaces the recovery, even where it does not suffice.
 	case r.Layer == "servers": // They may not support the recovery.
-		return "locks that the recovery does not put back" + successes
+		return " that its holder does not restore in time"
 	case event == deployment.Failover: // Such a holder is cut off, or stays with the old master.
-		return fmt.Sprintf("locks of holders left behind for %v", recovery.PromotionPause) + successes
-	case kind == deployment.Quorum:
-		return fmt.Sprintf("locks of holders cut off for %v if it hits a majority", recovery.Pause) + successes
+		return fmt.Sprintf(" unless its holder reconnects in %v", recovery.PromotionPause)
 	}
-	return fmt.Sprintf("locks of holders cut off for %v", recovery.Pause) + successes
+	return fmt.Sprintf(" unless its holder reconnects in %v", recovery.Pause)
 }
 
 // triedRestart reports whether a node has restarted empty at the moment that matters.
@@ -273,32 +263,15 @@ func (r *Report) triedRestart() bool {
 	})
 }
 
-// againstRestart returns the remedy for a restart without data, in terms of the user's TTL.
-func (r *Report) againstRestart(kind deployment.Kind) string {
-	switch {
-	case r.RestartLoses == deployment.Locks.String() && !r.offersGuard():
-		return phrase.Remedy(kind, deployment.Restart, deployment.Values{})
-	case r.UsersTTL:
-		return phrase.AgainstRestart(kind, r.TTL)
-	}
-	return phrase.AgainstRestart(kind, 0)
-}
-
-// offersGuard reports whether a guard works on the servers, and is of use there. With one replica, it is only against restarts.
-func (r *Report) offersGuard() bool {
-	return r.SupportsGuard && (r.Replicas > 1 || r.RestartLoses == deployment.Locks.String())
-}
-
 func (a *answer) hasFailoverGuard() bool { return a.has&deployment.FailoverGuard != 0 }
 
 // conclude sets the verdict.
 func (a *answer) conclude(violated, hasDoubts bool) {
 	switch {
 	case violated:
-		a.Verdict, a.Class, a.ToDo = "VIOLATED", Broken, nil
+		a.Verdict, a.Class, a.Risks, a.unsafeIn = "VIOLATED", Broken, nil, nil
 	case len(a.unsafeIn) > 0:
-		events := strings.Join(slices.DeleteFunc(slices.Clone(a.unsafeIn), func(e string) bool { return e == "" }), " or ")
-		a.Verdict, a.Class = strings.TrimSuffix("UNSAFE in "+events, " in "), NeedsSetting
+		a.Verdict, a.Class = "needs a setting", NeedsSetting
 	case hasDoubts:
 		a.Verdict, a.Class = "inconclusive", NotRun
 	case a.restart == deployment.Locks:
@@ -306,11 +279,20 @@ func (a *answer) conclude(violated, hasDoubts bool) {
 	case max(a.restart, a.failover) == deployment.Successes && a.hasFailoverGuard():
 		a.Verdict, a.Class = "safe for locks with FailoverGuard, not for Once", Passed
 	case a.restart == deployment.Successes:
-		a.Verdict, a.Class = "safe for locks with RestartGuard (off by default), not for Once", Passed
+		a.Verdict, a.Class = "safe for locks with RestartGuard, not for Once", Passed
 	default:
 		a.Verdict, a.Class = "safe, also for Once", Passed
 	}
 }
 
-// Heading returns the deployment with its verdict.
-func (a answer) Heading() string { return capitalize(a.Deployment) + ": " + a.Verdict }
+// statements returns what a text says of the deployment: the verdict, unless the risks say as much, and the risks.
+func (a *answer) statements() []risk {
+	all := slices.Clone(a.Risks)
+	if a.Class != NeedsSetting && a.Class != NeedsFencing {
+		all = slices.Insert(all, 0, risk{Harm: a.Verdict})
+	}
+	for i := range all {
+		all[i].Harm = capitalize(a.Deployment) + ": " + all[i].Harm
+	}
+	return all
+}

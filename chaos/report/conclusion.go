@@ -26,7 +26,7 @@ const (
 // With OnlyScenarios, leases and faults are not counted; instead, each scenario must have run.
 //
 // Safe does not mean that leases never overlapped: Verdict and Scenarios have the harm that only a
-// setting or fencing prevents. The printed headline takes that into account, and may differ.
+// setting or fencing prevents. The printed headline is "Passed", and the lines below it name that harm.
 func (r *Report) Conclusion() Conclusion {
 	switch {
 	case !r.OK():

@@ -14,7 +14,7 @@ import (
 
 func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 	for want, change := range map[string]func(*report.Report){
-		"Safe: No violation found": func(r *report.Report) { r.Findings = []report.Finding{{Severity: "risky"}} },
+		"Passed: No bug was found": func(r *report.Report) { r.Findings = []report.Finding{{Severity: "risky"}} },
 		"Violated: 1 violation":    func(r *report.Report) { r.Stopped, r.Verdict.Violations = "early", []history.Violation{{}} },
 
 		"Inconclusive: No lease was acquired":     func(r *report.Report) { r.Counts["acquired"], r.Counts[check.FaultLeases] = 0, 0 },
@@ -34,7 +34,7 @@ func TestTheHeadlineIsTheSameInAllFormats(t *testing.T) {
 			require.Contains(t, text.String(), "\n\n"+want)
 			require.Contains(t, pageOf(t, r), "<h1>"+title+"</h1>\n<p><strong>"+reason)
 			require.NoError(t, r.WriteJSON(&json))
-			require.Contains(t, json.String(), `"conclusion":"`+strings.ToLower(title)+`"`)
+			require.Contains(t, json.String(), `"conclusion":"`+strings.Replace(strings.ToLower(title), "passed", "safe", 1)+`"`)
 			back, err := report.Read(strings.NewReader(json.String()))
 			require.NoError(t, err)
 			require.Equal(t, r, back)
@@ -54,7 +54,7 @@ func TestThePageHasTheConditionsBesideTheHeadline(t *testing.T) {
 	page := pageOf(t, r)
 	head, _, _ := strings.Cut(page, "<section id=\"check\"")
 	for _, want := range []string{
-		"evicts", "forgets", "TTL 800ms", "RestartGuard off", "MinReplicas 2",
+		"evicts", "forgets", "TTL 800ms", "MinReplicas 2",
 		"two holders at once 3 times", "4 stale writes", "lost 5 updates",
 	} {
 		require.Contains(t, head, want)

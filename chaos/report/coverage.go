@@ -107,10 +107,21 @@ func (r *Report) untested() (all []fact) {
 	}
 	for _, i := range invariant.All {
 		if reason := r.Unchecked[i.Number]; reason != "" {
-			all = append(all, fact{"not checked", fmt.Sprintf("%s (%s): %s", i.Number, i.Description, phrase.Printable(reason))})
+			all = append(all, fact{"not checked", fmt.Sprintf("%q: %s", i.Description, phrase.Printable(reason))})
 		}
 	}
 	return all
+}
+
+// missedEverywhere names the kinds of faults that no operation of any deployment has met, or returns "".
+func (r *Report) missedEverywhere() string {
+	all := append([]Report{*r}, r.Others...)
+	missed := slices.DeleteFunc(slices.Clone(r.Asked), func(row history.Row) bool {
+		return row >= numRows || slices.ContainsFunc(all, func(d Report) bool { return d.isMet(row) })
+	})
+	return phrase.Missed(missed, func(row history.Row) bool {
+		return slices.ContainsFunc(all, func(d Report) bool { return d.faultCounts()[row] > 0 })
+	})
 }
 
 // faultCounts returns the number of injected faults by row. It uses the run's counts if there are

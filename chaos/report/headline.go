@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,14 +12,16 @@ import (
 	"github.com/lilith/distlock/internal/chaos/phrase"
 )
 
-// A headline is the verdict of a printed report. The Conclusion judges the library alone; the headline also
-// speaks for the deployments and the settings.
+// A headline is the summary of a printed report. Its title is the Conclusion, which judges the library alone, as the exit
+// code of the command does. The rest speaks of the deployments and the settings. Its texts are printable.
 type headline struct {
 	Title     string
 	Class     string   // CSS class; only "safe" is green
-	Sentences []string // printable, each with its full stop
+	Sentences []string // each with its full stop
+	Survived  string   // a list of faults, or ""
 	Answers   []answer
-	Note      string // follows the answers, or ""
+	Heading   string   // of the answers; "" if they have no risks
+	Notes     []string // sentences that hold for several answers
 }
 
 // Text returns the sentences as one text.
@@ -28,51 +29,72 @@ func (h headline) Text() string { return strings.Join(h.Sentences, " ") }
 
 func (r *Report) headline() headline {
 	conclusion := r.Conclusion()
-	h := headline{Title: "Safe", Class: string(conclusion), Answers: withoutRepeats(r.answers())}
-	var tested, unsafeIn []string
-	var restart deployment.Loss
+	h := headline{Class: string(conclusion), Answers: r.answers()}
+	var unsafeIn []string
 	for _, a := range h.Answers {
-		if a.Deployment != anyDeployment {
-			tested, unsafeIn, restart = append(tested, a.Deployment), append(unsafeIn, a.unsafeIn...), max(restart, a.restart)
+		unsafeIn = append(unsafeIn, a.unsafeIn...)
+	}
+	switch {
+	case slices.ContainsFunc(unsafeIn, isEventOfRedis):
+		h.Heading = "Known limits: these faults can give a lock two holders, or repeat a job of Once."
+	case slices.ContainsFunc(h.Answers, func(a answer) bool { return len(a.Risks) > 0 }):
+		h.Heading = "What remains, and what to do about it:"
+	}
+	h.Notes = r.notes(h.Answers)
+	switch conclusion {
+	case Violated:
+		h.Title = "Violated"
+		h.Sentences = []string{phrase.Plural(len(r.Verdict.Violations), "violation") + " of the library's guarantees."}
+	case Inconclusive:
+		h.Title, h.Sentences, h.Survived = "Inconclusive", []string{r.mainDoubt()}, r.survived()
+	case Safe:
+		h.Title, h.Survived = "Passed", r.survived()
+		h.Sentences = []string{"No bug was found in " + r.extent() + ", with " + r.settings() + "."}
+		if r.Layer != "servers" {
+			break
+		}
+		h.Sentences = append(h.Sentences, "No restart or failover was tried.")
+		if len(unsafeIn) > 0 {
+			h.Class, h.Sentences[1] = "needs-setting", "But your servers need a setting, or they can lose a lock."
 		}
 	}
-	if conclusion != Violated && slices.ContainsFunc(unsafeIn, isEventOfRedis) {
-		h.Note = "A restart or a failover does the same to any lock on Redis."
-	}
-	say := []string{"No violation found on " + strings.Join(tested, ", ") + ", with " + r.settings()}
-	switch {
-	case conclusion == Violated:
-		h.Title, say = "Violated", []string{phrase.Plural(len(r.Verdict.Violations), "violation") + " of the library's invariants"}
-	case conclusion == Inconclusive:
-		h.Title, h.Sentences = "Inconclusive", []string{r.mainDoubt()}
-		return h
-	case slices.ContainsFunc(r.rows(), func(s row) bool { return s.Outcome == NeedsSetting }):
-		h.Title, h.Class = "Unsafe with these settings", "needs-setting"
-		say = []string{"No bug was found in the library, but a fault did harm that a setting prevents"}
-	case len(unsafeIn) > 0:
-		h.Title, h.Class = "Unsafe in "+cmp.Or(unsafeIn[0], string(deployment.Failover)), "needs-setting"
-		say = []string{"No bug was found in the library, but Redis can lose locks with these settings"}
-	case restart == deployment.Locks:
-		h.Title, h.Class = "Safe only if no node loses its data", "inconclusive"
-	case restart == deployment.Successes && r.RunsGuard:
-		h.Title, h.Class = "Safe only with RestartGuard", "inconclusive"
-		say = append(say, "Without the guard, a restart can give a lock two holders, and even with it repeat a job of Once")
-	case restart == deployment.Successes:
-		say = append(say, "A restart without data can still repeat a job of Once")
-	case slices.ContainsFunc(h.Answers, func(a answer) bool { return a.failover == deployment.Successes }):
-		say = append(say, "A failover can still repeat a job of Once")
-	}
-	if r.Layer == "servers" && conclusion == Safe {
-		say = append(say, fmt.Sprintf("No failover was tried, and MinReplicas is %d", r.MinReplicas))
-	}
-	played := len(slices.DeleteFunc(slices.Clone(r.Scenarios), func(s Scenario) bool { return s.Outcome == NotRun }))
-	if r.OnlyScenarios && played > 0 {
-		say = append(say, "Only "+phrase.Plural(played, "scenario")+" ran, and no random faults")
-	}
-	for _, sentence := range say {
-		h.Sentences = append(h.Sentences, phrase.Printable(sentence)+".")
-	}
 	return h
+}
+
+// extent says what the run has tried.
+func (r *Report) extent() string {
+	played := len(slices.DeleteFunc(slices.Clone(r.Scenarios), func(s Scenario) bool { return s.Outcome == NotRun }))
+	faults := r.count("faults")
+	for i := range r.Others {
+		faults += r.Others[i].count("faults")
+	}
+	switch {
+	case r.OnlyScenarios:
+		return phrase.Plural(played, "scenario") + " without random faults"
+	case played == 0:
+		return phrase.Plural(faults, "random fault")
+	}
+	return phrase.Plural(played, "scenario") + " and " + phrase.Plural(faults, "random fault")
+}
+
+// notes explains the fixes that several answers have in common.
+func (r *Report) notes(answers []answer) (all []string) {
+	hasFix := func(prefix string) bool {
+		return slices.ContainsFunc(answers, func(a answer) bool {
+			return slices.ContainsFunc(a.Risks, func(x risk) bool { return strings.HasPrefix(x.Fix, prefix) })
+		})
+	}
+	if hasFix(turnOnPersistence) {
+		all = append(all, "For AOF, set appendonly to yes and appendfsync to always with CONFIG SET, and then in redis.conf. "+
+			"Changing only the file loses the data at the next restart.")
+	}
+	if r.Layer == "servers" && (hasFix(turnOnPersistence) || hasFix("set ")) {
+		all = append(all, "If "+deployment.Elsewhere(r.limitHarm())+".")
+	}
+	if r.Layer == "servers" && answers != nil && r.Replicas+r.MinReplicas == 0 {
+		all = append(all, "No replica was seen, so this verdict does not hold for a service that hides one.")
+	}
+	return all
 }
 
 // isEventOfRedis reports whether an entry of answer.unsafeIn is a restart or a failover.
@@ -115,11 +137,10 @@ func (r *Report) overlappedAfterRestart() bool {
 
 // conditions returns what a reader has to know beside the headline.
 func (r *Report) conditions() []fact {
-	settings := r.settings()
-	if r.Seeds == 0 && r.Layer != "simulation" {
-		settings += "; all others are the library's defaults"
+	var all []fact
+	if r.Conclusion() != Safe { // otherwise the headline has them
+		all = append(all, fact{"settings", r.settings()})
 	}
-	all := []fact{{"settings", settings}}
 	if len(r.Nodes)+r.Seeds > 0 { // otherwise the run did not start
 		all = append(all, fact{phrase.Printable(r.Layer), r.stage()})
 	}
@@ -176,12 +197,7 @@ func (r *Report) settings() string {
 	for _, setting := range r.Departures {
 		all = append(all, phrase.Printable(setting))
 	}
-	switch {
-	case r.Guard == 0:
-		all = append(all, "RestartGuard off")
-	case len(r.Others) > 0 && r.Others[0].Guard == 0:
-		all = append(all, fmt.Sprintf("RestartGuard %v on %s only", r.Guard, phrase.Plural(len(r.Nodes), "node")))
-	default:
+	if r.Guard > 0 {
 		all = append(all, fmt.Sprintf("RestartGuard %v", r.Guard))
 	}
 	if r.MinReplicas > 0 {
@@ -197,5 +213,8 @@ func (r *Report) settings() string {
 	if r.KeyPrefix != "" {
 		all = append(all, fmt.Sprintf("KeyPrefix %q", r.KeyPrefix))
 	}
-	return strings.Join(all, ", ")
+	if r.Layer == "simulation" {
+		return strings.Join(all, ", ")
+	}
+	return "the default Config except for " + strings.Join(all, ", ")
 }

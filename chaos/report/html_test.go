@@ -19,6 +19,7 @@ import (
 
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/chaos/report"
+	"github.com/lilith/distlock/internal/chaos/invariant"
 )
 
 func pageOf(t *testing.T, r *report.Report) string {
@@ -112,7 +113,7 @@ func TestPagePolicyPermitsOnlyItsStyleAndScript(t *testing.T) {
 func TestPageShowsVerdictSeedAndCommand(t *testing.T) {
 	good, bad := sampleReport(8, false), sampleReport(8, true)
 	page := pageOf(t, good)
-	require.Contains(t, page, "<h1>Safe</h1>\n<p><strong>No violation found on a quorum of 5")
+	require.Contains(t, page, "<h1>Passed</h1>\n<p><strong>No bug was found in")
 	require.NotContains(t, page, `<section id="violations"`)
 	require.NotContains(t, page, `<section id="demonstrations"`)
 
@@ -122,7 +123,7 @@ func TestPageShowsVerdictSeedAndCommand(t *testing.T) {
 	require.Contains(t, page, "the disk was full")
 	list := textIn(section(t, page, "violations"))
 	for _, v := range bad.Verdict.Violations {
-		require.Contains(t, list, v.Invariant)
+		require.Contains(t, list, invariant.Describe(v.Invariant))
 		require.Contains(t, list, v.Text)
 		require.Contains(t, page, fmt.Sprintf(`data-at="%d"`, v.At.Microseconds()))
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/chaos/history"
-	"github.com/lilith/distlock/internal/chaos/invariant"
 	"github.com/lilith/distlock/internal/chaos/page"
 	"github.com/lilith/distlock/internal/chaos/phrase"
 )
@@ -68,11 +67,11 @@ type fact struct{ Name, Value string }
 
 // A pageFinding is a violation or a demonstration.
 type pageFinding struct {
-	Title, Meaning, Text string
-	When                 string
-	InTimeline           bool
-	Micros               int64
-	Key, Clients         string
+	Title, Text  string
+	When         string
+	InTimeline   bool
+	Micros       int64
+	Key, Clients string
 }
 
 // pageFindings is a list of findings: those that are always visible, those in a fold, and the
@@ -106,7 +105,7 @@ const (
 func newPage(r *Report, t *timeline) *pageContent {
 	random := !r.OnlyScenarios && r.count("ops")+r.count("faults") > 0
 	p := &pageContent{
-		Headline: r.headline(), Doubts: r.allDoubts(), Rows: r.printedRows("above"),
+		Headline: r.headline(), Doubts: r.allDoubts(), Rows: r.printedRows(),
 		Conditions: append(r.conditions(), r.untested()...), Check: r.groupedFindings(),
 		HasHistory: random && r.Seeds == 0, HasMatrix: random,
 		Command: r.Command, Seed: fmt.Sprint(r.Seed),
@@ -122,7 +121,7 @@ func newPage(r *Report, t *timeline) *pageContent {
 			v.Text = retell(v.Text)
 		}
 		violations = append(violations, pageFinding{
-			Title: v.Invariant, Meaning: invariant.Describe(v.Invariant), Text: v.Text, Key: v.Key,
+			Title: "Broken: " + guarantee(v), Text: v.Text, Key: v.Key,
 			Clients: strings.Join(v.Clients, ", "), When: when(v),
 			InTimeline: p.HasHistory && isInHistory(v), Micros: micros(v.At),
 		})
@@ -206,7 +205,7 @@ func (r *Report) pageLimits() (can, cannot []string) {
 		can = append(can, "Each scenario that ran injected one fault at a critical moment, with the settings above.")
 	}
 	if !r.OnlyScenarios {
-		can = append(can, fmt.Sprintf("%s were checked against the invariants of the library. The clients got %s during %s.",
+		can = append(can, fmt.Sprintf("%s were checked against the guarantees of the library. The clients got %s during %s.",
 			phrase.Plural(r.count("ops"), "operation"), phrase.Plural(r.leases(), "lease"),
 			phrase.Plural(r.count("faults"), "random fault")))
 	}

@@ -48,8 +48,6 @@ type Report struct {
 	Departures    []string      `json:"departures,omitempty"` // the other settings that are not the library's defaults
 	UsersTTL      bool          `json:"usersTTL,omitempty"`   // the user has chosen TTL, so that a remedy may name it
 
-	RunsGuard bool `json:"runsGuard,omitempty"` // on existing servers: the run has chosen Guard, which the user's programs may lack
-
 	// Of existing servers: [Sentinel], [Cluster] or "", and the most replicas that a master has.
 	Topology string `json:"topology,omitempty"`
 	Replicas int    `json:"replicas,omitempty"`
@@ -57,9 +55,6 @@ type Report struct {
 	// RestartLoses is what Locker.Check expects a restart of existing servers to lose: "nothing", "successes" of
 	// Once, or "locks" too. It is "" if the persistence of a server is not known, or if only a replica lacks it.
 	RestartLoses string `json:"restartLoses,omitempty"`
-
-	// SupportsGuard means that the run lacks the guard that suits the existing servers, and that it would work there.
-	SupportsGuard bool `json:"supportsGuard,omitempty"`
 
 	// CannotConfirm means that MinReplicas would refuse locks on the existing servers, so it is no remedy there.
 	CannotConfirm bool `json:"cannotConfirm,omitempty"`

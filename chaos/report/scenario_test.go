@@ -107,112 +107,83 @@ func textOf(t *testing.T, r *report.Report) string {
 	return b.String()
 }
 
-func TestTheHeadlineSpeaksForTheSettings(t *testing.T) {
-	const unsafe, open = "Unsafe with these settings", "Safe only if no node loses its data"
+func TestTheHeadlineAgreesWithTheConclusionAndTheSummarySpeaksForTheSettings(t *testing.T) {
+	const persist, open = "parallel restarts can lose a lock unless its holder reconnects in 2s", "safe only if no node loses its data"
+	servers := func(replicas, minReplicas int, restartLoses string) func(*report.Report) {
+		return func(r *report.Report) {
+			r.Layer, r.Replicas, r.MinReplicas, r.RestartLoses = "servers", replicas, minReplicas, restartLoses
+		}
+	}
 	for name, c := range map[string]struct {
-		change      func(*report.Report)
-		conclusion  report.Conclusion
-		title, says string
+		change     func(*report.Report)
+		conclusion report.Conclusion
+		says       string
 	}{
-		"default": {func(*report.Report) {}, report.Safe, "Safe", "RestartGuard (off by default), not for Once"},
-		"fencing": {
-			func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, "Safe", "needs fencing tokens",
-		},
-		"one not run": {
-			func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "Safe", "No violation",
-		},
+		"a guard":     {func(*report.Report) {}, report.Safe, "safe for locks with RestartGuard, not for Once"},
+		"fencing":     {func(r *report.Report) { r.Verdict = history.Verdict{} }, report.Safe, fence},
+		"one not run": {func(r *report.Report) { r.Scenarios[0].Outcome = report.NotRun }, report.Safe, "in 16 scenarios and 2 random faults"},
 		"one derailed": {
 			func(r *report.Report) { r.Scenarios[0].Outcome, r.Scenarios[0].Derailed = report.NotRun, true },
-			report.Inconclusive, "Inconclusive", "The scenario minority-down missed its timing",
+			report.Inconclusive, "The scenario minority-down missed its timing",
 		},
 		"another deployment has doubts": {
 			func(r *report.Report) {
 				r.Others = []report.Report{*fullReport()}
 				r.Others[0].Nodes, r.Others[0].Doubts = []string{"n0"}, []string{"Busy"}
 			},
-			report.Inconclusive, "Inconclusive", "Busy (on one Redis)",
+			report.Inconclusive, "Busy (on one Redis)",
 		},
-		"the user's TTL": {func(r *report.Report) { r.UsersTTL = true }, report.Safe, "Safe", "(--restart-guard) to 800ms"},
-		"servers with replicas": {
-			func(r *report.Report) { r.Layer, r.Replicas, r.MinReplicas = "servers", 2, 1 },
-			report.Safe, "Unsafe in a failover", "set MinReplicas (--min-replicas) to 2",
+		"servers with replicas":          {servers(2, 1, ""), report.Safe, "set Config.MinReplicas to 2"},
+		"servers whose replicas confirm": {servers(2, 2, "nothing"), report.Safe, "No restart or failover was tried"},
+		"servers with replicas and only a guard": {
+			servers(2, 2, "locks"), report.Safe, "AOF persistence on each master and replica",
 		},
+		"servers that defeat the guard": {servers(0, 0, "locks"), report.Safe, "your servers need a setting, or they can lose a lock"},
 		"servers with replicas and the recovery": {
 			func(r *report.Report) { r.Layer, r.Replicas, r.Guard = "servers", 1, 0 },
-			report.Safe, "Unsafe in a failover", "a failover loses locks that the recovery does not put back",
-		},
-		"servers whose replicas confirm": {
-			func(r *report.Report) {
-				r.Layer, r.Replicas, r.MinReplicas, r.RestartLoses = "servers", 2, 2, "nothing"
-			},
-			report.Safe, "Safe", "No failover was tried, and MinReplicas is 2",
-		},
-		"servers with replicas and only a guard": {
-			func(r *report.Report) { r.Layer, r.Replicas, r.MinReplicas, r.RestartLoses = "servers", 2, 2, "locks" },
-			report.Safe, "Unsafe in a restart", "a restart guard does not replace that",
+			report.Safe, "a failover can lose a lock that its holder does not restore in time",
 		},
 		"servers with replicas that hide their persistence": {
-			func(r *report.Report) {
-				r.Layer, r.Replicas, r.MinReplicas, r.Scenarios[restart].Outcome = "servers", 2, 2, report.NotRun
-			},
-			report.Safe, open, "appendfsync to always",
-		},
-		"servers with a guard that the user has not chosen": {
-			func(r *report.Report) { r.Layer, r.RunsGuard, r.RestartLoses = "servers", true, "successes" },
-			report.Safe, "Safe only with RestartGuard", "Without the guard, a restart can give a lock two holders",
-		},
-		"servers that defeat the guard": {
-			func(r *report.Report) { r.Layer, r.RestartLoses = "servers", "locks" },
-			report.Safe, "Unsafe in a restart", "a restart loses locks and completion records of Once: set appendonly to yes",
+			func(r *report.Report) { servers(2, 2, "")(r); r.Scenarios[restart].Outcome = report.NotRun }, report.Safe, open,
 		},
 		"servers with a further risk": {
 			func(r *report.Report) {
 				r.Findings = []report.Finding{{Severity: "risky", Problem: "its clock is ahead"}}
 			},
-			report.Safe, "Safe", "a further risk: its clock is ahead",
+			report.Safe, "its clock is ahead",
 		},
-		"too few leases": {
-			func(r *report.Report) { r.NeededLeases = 5000 }, report.Inconclusive, "Inconclusive", "only 1234 leases",
-		},
-		"needs a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, unsafe, guard},
-		"restart not run": {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, open, "without data is untested"},
-		"random restart":  {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, unsafe, guard},
-		"random deletion": {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open, "fencing"},
-		"many seeds": {
-			func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "Safe", "set RestartGuard",
-		},
-		"alone": {func(r *report.Report) { only(r, paused) }, report.Safe, "Safe", "Only 1 scenario ran"},
-		"alone, a setting": {
-			func(r *report.Report) { unguard(r, report.NeedsSetting); only(r, restart) }, report.Safe, unsafe, guard,
-		},
+		"too few leases":   {func(r *report.Report) { r.NeededLeases = 5000 }, report.Inconclusive, "only 1234 leases"},
+		"needs a setting":  {func(r *report.Report) { unguard(r, report.NeedsSetting) }, report.Safe, persist},
+		"restart not run":  {func(r *report.Report) { unguard(r, report.NotRun) }, report.Safe, "without data was not tested"},
+		"random restart":   {func(r *report.Report) { overlapAfter(r, history.CrashMemoryLost) }, report.Safe, persist},
+		"random deletion":  {func(r *report.Report) { overlapAfter(r, history.KeysLost) }, report.Safe, open},
+		"many seeds":       {func(r *report.Report) { r.Guard, r.Scenarios, r.Seeds = 0, nil, 9 }, report.Safe, "with RestartGuard"},
+		"alone":            {func(r *report.Report) { only(r, paused) }, report.Safe, "in 1 scenario without random faults"},
+		"alone, a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting); only(r, restart) }, report.Safe, persist},
 		"alone, not run": {
 			func(r *report.Report) { unguard(r, report.NotRun); only(r, restart) },
-			report.Inconclusive, "Inconclusive", "The scenario restart-without-data was not run",
+			report.Inconclusive, "The scenario restart-without-data was not run",
 		},
-		"alone, stopped": {
-			func(r *report.Report) { only(r, 0); r.Stopped = "x" }, report.Inconclusive, "Inconclusive", "ended early",
-		},
-		"alone, doubts": {
-			func(r *report.Report) { only(r, 0); r.Doubts = []string{"Busy"} }, report.Inconclusive, "Inconclusive", "Busy",
-		},
-		"stopped, a setting": {
-			func(r *report.Report) { unguard(r, report.NeedsSetting); r.Stopped = "x" },
-			report.Inconclusive, "Inconclusive", guard,
-		},
+		"alone, stopped":     {func(r *report.Report) { only(r, 0); r.Stopped = "x" }, report.Inconclusive, "ended early"},
+		"alone, doubts":      {func(r *report.Report) { only(r, 0); r.Doubts = []string{"Busy"} }, report.Inconclusive, "Busy"},
+		"stopped, a setting": {func(r *report.Report) { unguard(r, report.NeedsSetting); r.Stopped = "x" }, report.Inconclusive, persist},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := fullReport()
 			c.change(r)
 			require.Equal(t, c.conclusion, r.Conclusion())
+			title := map[report.Conclusion]string{report.Safe: "Passed", report.Inconclusive: "Inconclusive"}[c.conclusion]
 			text := strings.Join(strings.Fields(verdictOf(t, r)), " ")
 			for _, head := range []string{text, r.Summary()} {
-				require.True(t, strings.HasPrefix(head, c.title+": "), head)
+				require.True(t, strings.HasPrefix(head, title+": "), head)
 				require.Contains(t, head, c.says)
+				require.NotRegexp(t, "UNSAFE|Unsafe", head)
 			}
 			page, _, _ := strings.Cut(pageOf(t, r), "</header>")
-			require.Contains(t, page, "<h1>"+c.title+"</h1>")
+			require.Contains(t, page, "<h1>"+title+"</h1>")
 			require.Contains(t, page, html.EscapeString(c.says))
-			require.Equal(t, c.title == "Safe", strings.Contains(page, `class="verdict safe"`))
+			isGreen := c.conclusion == report.Safe && !strings.Contains(text, "your servers need a setting")
+			require.Equal(t, isGreen, strings.Contains(page, `class="verdict safe"`))
 		})
 	}
 }
@@ -229,91 +200,102 @@ func verdictOf(t *testing.T, r *report.Report) string {
 	return verdict
 }
 
-// defaultReport returns the report of a default run, with the outcomes of a failover and of a restart on one
-// node and on four.
-func defaultReport(failover, restarted report.Outcome) *report.Report {
+// defaultReport returns the report of a default run.
+func defaultReport() *report.Report {
 	r := fullReport()
+	unguard(r, report.NeedsSetting)
+	r.Scenarios[restart].Result = phrase.KeptItsLock + ", but two holders at once"
 	r.Nodes, r.Departures = strings.Fields("a b c d e"), []string{"RetryDelay 10ms", "MaxRetryDelay 80ms"}
 	for _, nodes := range []int{1, 4} {
 		other := *fullReport()
-		if other.Nodes = r.Nodes[:nodes]; restarted != report.Passed {
-			unguard(&other, restarted)
-		}
+		other.Nodes = r.Nodes[:nodes]
+		unguard(&other, report.NeedsSetting)
 		r.Others = append(r.Others, other)
 	}
-	r.Scenarios = append(r.Scenarios, report.Scenario{
-		Name: "failover", Outcome: failover, Fault: "a replica takes over from its master", Remedy: phrase.SetMinReplicas(""),
-	})
-	if failover == report.NeedsSetting {
-		r.Scenarios[len(r.Scenarios)-1].Result = phrase.KeptItsLock + ", but two holders at once"
-	}
+	r.Scenarios = append(r.Scenarios,
+		report.Scenario{Name: "rolling-restart", Outcome: report.Passed, Result: "12 of 1200 calls failed, and the holder kept its lock"},
+		report.Scenario{
+			Name: "failover", Outcome: report.NeedsSetting, Fault: "a replica takes over from its master",
+			Result: r.Scenarios[restart].Result, Remedy: phrase.SetMinReplicas(),
+		})
 	return r
 }
 
-func TestTheLastScreenAnswersForEachDeployment(t *testing.T) {
-	require.Equal(t, `Unsafe with these settings: No bug was found in the library, but a fault did
-  harm that a setting prevents.
-One Redis: UNSAFE in a restart
-  - a restart loses locks of holders cut off for 2s, and completion records of
-    Once: set appendonly to yes and appendfsync to always (with CONFIG SET
-    first, or the next restart loses the data); or, for locks but not for Once,
-    set RestartGuard (--restart-guard) to your longest TTL (30s by default)
-A master with replicas, or a Cluster: UNSAFE in a failover or a restart
-  - a failover loses locks of holders left behind for 4s, and completion records
-    of Once: set MinReplicas (--min-replicas) to the number of replicas; locks
-    then stop while a replica is down; or accept the risk, with fencing tokens
-  - a restart loses the same as on one Redis: turn on persistence as for one
-    Redis, also on the replicas: a restart guard does not replace that
-  - or, for locks alone, with 2 replicas: set MinReplicas to 1 and FailoverGuard
-    (--failover-guard) to your longest TTL; a Cluster needs a hash tag
-A quorum of 4 or 5: UNSAFE in a restart
-  - a restart loses locks of holders cut off for 2s if it hits a majority, and
-    completion records of Once: same remedy as for one Redis
-Any deployment: needs fencing tokens
-  - a long pause, a clock jump or a deleted key can give any lock two holders:
-    make your database check Handle.FencingToken
-  - an eviction deletes keys: set maxmemory-policy to noeviction
-A restart or a failover does the same to any lock on Redis.
-`, verdictOf(t, defaultReport(report.NeedsSetting, report.NeedsSetting)))
+func TestADefaultRunFitsOneScreenAndAnswersForEachDeployment(t *testing.T) {
+	r := defaultReport()
+	r.Asked = []history.Row{history.NodeCrash, history.TLSFailure}
+	require.Equal(t, `Not covered: never injected: tls
+Seed 42. To repeat: distlock chaos --seed 42
+Passed: No bug was found in 19 scenarios and 6 random faults, with the default
+  Config except for TTL 800ms, RetryDelay 10ms, MaxRetryDelay 80ms.
+Survived: dead and hung nodes, outages, network splits, lost and late replies,
+  killed and cut-off holders, a rolling restart of a quorum (12 of 1200 calls
+  failed), and a restart or a failover if the holder reconnects in time.
+Known limits: these faults can give a lock two holders, or repeat a job of Once.
+One Redis: a restart can lose a lock unless its holder reconnects in 2s
+  fix: turn on AOF persistence
+One replica: a failover can lose a lock unless its holder reconnects in 4s
+  fix: set Config.MinReplicas to 1. Locks then stop while either server is down.
+       To keep them available, check fencing tokens in the work instead
+One replica: a restart can lose a lock unless its holder reconnects in 2s
+  fix: turn on AOF persistence on each master and replica
+A quorum: parallel restarts can lose a lock unless its holder reconnects in 2s
+  fix: turn on AOF persistence on each master
+Any deployment: a GC pause, a clock jump or a deleted key can cause stale writes
+  fix: make your database check Handle.FencingToken
+Any deployment: an eviction can lose a lock
+  fix: set maxmemory-policy to noeviction
+For AOF, set appendonly to yes and appendfsync to always with CONFIG SET, and
+then in redis.conf. Changing only the file loses the data at the next restart.
+`, textOf(t, r))
+}
 
-	r := defaultReport(report.Passed, report.Passed)
-	r.MinReplicas = 1
-	require.Regexp(t, `(?s)^Unsafe in a restart: .*One Redis: safe for locks.*Cluster: UNSAFE in a restart.*4 or 5: safe for locks`,
-		verdictOf(t, r), "neither MinReplicas nor a guard covers the restart of a master with replicas")
+func TestNeitherMinReplicasNorAGuardCoversTheRestartOfAMasterWithReplicas(t *testing.T) {
+	r := defaultReport()
+	r.MinReplicas, r.Guard, r.Others[0].Guard, r.Others[1].Guard = 1, time.Second, time.Second, time.Second
+	require.Regexp(t, `One Redis: safe for locks.* One replica: a restart can lose a lock; .* A quorum: safe for locks`, r.Summary())
+	require.NotContains(t, r.Summary(), "a failover can")
 }
 
 func TestWithoutTheRecoveryARestartOrAFailoverLosesAllLocks(t *testing.T) {
-	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
+	r := defaultReport()
 	r.Departures = []string{"NoRecovery"}
 	for i := range r.Others {
 		r.Others[i].Departures = []string{"NoRecovery"}
 	}
-	require.NotContains(t, verdictOf(t, r), "cut off")
-	require.Contains(t, verdictOf(t, r), "a failover loses locks and completion records")
+	require.NotContains(t, r.Summary(), "unless its holder")
+	require.Contains(t, r.Summary(), "A quorum: a restart can lose a lock; ")
 }
 
-func TestServersThatCannotConfirmALockAreNotAdvisedToSetMinReplicas(t *testing.T) {
-	r := defaultReport(report.Passed, report.Passed)
-	r.Layer, r.Replicas, r.Guard, r.Others = "servers", 1, 0, nil
-	require.Contains(t, verdictOf(t, r), "--min-replicas")
+func TestMinReplicasIsAdvisedOnlyForReplicasThatCanConfirmALock(t *testing.T) {
+	r := fullReport()
+	r.Layer, r.Guard = "servers", 0
+	require.NotContains(t, textOf(t, r)+pageOf(t, r), "MinReplicas")
+	r.Replicas = 1
+	require.Contains(t, verdictOf(t, r), "MinReplicas")
+	r.Nodes, r.Topology = r.Nodes[:1], report.Cluster
+	require.Contains(t, r.Summary(), "give each master that many replicas")
 	r.CannotConfirm = true
-	require.NotContains(t, verdictOf(t, r), "--min-replicas")
-	require.Contains(t, verdictOf(t, r), "Unsafe in a failover")
+	require.NotContains(t, verdictOf(t, r), "MinReplicas")
+	require.Contains(t, r.Summary(), "a failover can lose a lock")
 }
 
 func TestEachRemedyIsSpelledOutOnce(t *testing.T) {
-	r := defaultReport(report.NeedsSetting, report.NeedsSetting)
-	for where, text := range map[string]string{"below": textOf(t, r), "above": html.UnescapeString(pageOf(t, r))} {
+	r := defaultReport()
+	r.Stopped = "so that the text has all results"
+	for _, text := range []string{textOf(t, r), html.UnescapeString(pageOf(t, r))} {
 		text = strings.Join(strings.Fields(text), " ")
-		for _, remedy := range []string{"appendfsync to always", guard, fence, phrase.SetMinReplicas("")} {
+		for _, remedy := range []string{"with CONFIG SET, and then", guard, fence, phrase.SetMinReplicas()} {
 			require.Equal(t, 1, strings.Count(text, remedy), remedy)
 		}
-		require.Contains(t, text, `see "One Redis" `+where)
 	}
+}
 
-	r.Verdict.Violations = []history.Violation{{Invariant: "I1", Scenario: "failover"}}
-	r.Others[0].Verdict.Violations = r.Verdict.Violations
-	require.Contains(t, r.Summary(), guard, "a deployment with a violation has no remedy to refer to")
+func TestNoReportNamesAGuaranteeByItsNumber(t *testing.T) {
+	r := sampleReport(10, true)
+	r.Unchecked = map[string]string{"I11": "the run ended early"}
+	require.NotEmpty(t, r.Verdict.Violations)
+	require.NotRegexp(t, `\bI\d+\b`, textOf(t, r)+r.Summary()+pageOf(t, r))
 }
 
 func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
@@ -321,7 +303,7 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 		"The machine was busy":           `^Inconclusive: The machine was busy\.\n`,
 		strings.Repeat("a server, ", 50): `^Inconclusive: a server, .*\n  .* …\n`,
 	} {
-		r := defaultReport(report.NeedsSetting, report.NeedsSetting)
+		r := defaultReport()
 		for _, d := range []*report.Report{r, &r.Others[0], &r.Others[1]} {
 			d.Doubts, d.NeededLeases = []string{first, "It skipped faults"}, 5000
 			for i := range restart {
@@ -329,13 +311,10 @@ func TestInconclusiveHasOneCauseInTwoLines(t *testing.T) {
 			}
 		}
 		verdict, text := verdictOf(t, r), textOf(t, r)
-		require.Regexp(t, want+"One Redis: UNSAFE", verdict)
-		require.Equal(t, 4, strings.Count(verdict, "- a restart loses ")+strings.Count(verdict, "- a failover loses "), "each remedy stays")
+		require.Regexp(t, want+"Survived: ", verdict)
+		require.Equal(t, 6, strings.Count(verdict, "  fix: "), "each remedy stays")
 		require.Equal(t, 1, strings.Count(text, "It skipped faults"), "the further doubts stand once, above")
 		require.Contains(t, pageOf(t, r), "It skipped faults")
-		for _, output := range []string{verdict, pageOf(t, r), r.Summary()} {
-			require.Contains(t, output, "does the same to any lock on Redis")
-		}
 		require.Contains(t, text, "INCONCLUSIVE  random faults: 1234 leases")
 	}
 }

@@ -56,6 +56,34 @@ func (r *Report) rows() []row {
 	return all
 }
 
+// printedRows returns the rows, with a reference in place of each remedy that the summary or an earlier row has.
+func (r *Report) printedRows() []row {
+	rows, places := r.rows(), make(map[string]string)
+	for _, a := range r.answers() {
+		for _, x := range a.Risks {
+			places[x.Fix] = "see the summary"
+		}
+	}
+	for i, s := range rows {
+		switch place, isRepeated := places[s.Remedy]; {
+		case s.Outcome != NeedsSetting && s.Outcome != NeedsFencing:
+		case isRepeated:
+			rows[i].Remedy = place
+		default:
+			places[s.Remedy] = "the same as for " + s.Name
+		}
+	}
+	return rows
+}
+
+// againstRestart returns the remedies for a restart without data, in terms of the user's TTL.
+func (r *Report) againstRestart() string {
+	if r.UsersTTL {
+		return phrase.AgainstRestart(r.server().Kind(), r.TTL)
+	}
+	return phrase.AgainstRestart(r.server().Kind(), 0)
+}
+
 const randomFaults = "random faults"
 
 // randomRow sums up the random faults.
@@ -69,11 +97,11 @@ func (r *Report) randomRow() row {
 	violations := len(r.randomViolations())
 	switch {
 	case violations > 0:
-		s.Outcome, s.Result = Broken, phrase.Plural(violations, "violation")+" of the library's invariants"
+		s.Outcome, s.Result = Broken, phrase.Plural(violations, "violation")+" of the library's guarantees"
 		s.Remedy = "report this as a bug, with the report's JSON file"
 	case r.overlappedAfterRestart():
 		s.Outcome = NeedsSetting
-		s.Remedy = r.againstRestart(r.server().Kind())
+		s.Remedy = r.againstRestart()
 	case r.count("acquired") == 0 || faults == 0:
 		s.Outcome, s.Result = NotRun, "nothing was tested"
 	case leases < r.neededLeases():

@@ -39,12 +39,15 @@ func (r *Report) Summary() string {
 	if r.Stopped != "" {
 		size = append(size, "ended early: "+phrase.Printable(r.Stopped))
 	}
+	if h.Heading != "" {
+		h.Sentences = append(h.Sentences, h.Heading)
+	}
 	for _, a := range h.Answers {
-		h.Sentences = append(h.Sentences, strings.Join(append([]string{a.Heading()}, a.ToDo...), "; ")+".")
+		for _, x := range a.statements() {
+			h.Sentences = append(h.Sentences, strings.TrimSuffix(x.Harm+"; fix: "+x.Fix, "; fix: ")+".")
+		}
 	}
-	if h.Note != "" {
-		h.Sentences = append(h.Sentences, h.Note)
-	}
+	h.Sentences = append(h.Sentences, h.Notes...)
 	return fmt.Sprintf("%s: %s (%s)", h.Title, h.Text(), strings.Join(size, ", "))
 }
 
@@ -71,15 +74,37 @@ func (r *Report) duration() string {
 	}
 }
 
-// WriteText writes a summary for a terminal of 80 columns: what happened and what came of it, and the command
-// that repeats the run. The verdict and what to set come last, and fit into 24 lines. Control characters in
-// texts from the run are replaced.
+// WriteText writes the report for a terminal of 80 columns. It ends with a summary that fits into 24 lines: the
+// verdict, what the lock has survived, and what to set. Before that stand the result of each fault and the command that
+// repeats the run. A run of several deployments that has passed leaves those results to [Report.WriteHTML]. Control
+// characters in texts from the run are replaced.
 func (r *Report) WriteText(w io.Writer) error {
+	repeat := fmt.Sprintf("%s. To repeat: %s", capitalize(r.seeds()), phrase.Printable(r.Command))
+	var lines []string
+	if len(r.Others) > 0 && r.Conclusion() == Safe {
+		if missed := r.missedEverywhere(); missed != "" {
+			lines = wrap("Not covered: ", missed)
+		}
+		lines = append(lines, repeat)
+	} else {
+		lines = append(r.detailsText(), "", repeat)
+		for _, f := range slices.Backward(r.conditions()) {
+			lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
+		}
+		lines = append(lines, "")
+	}
+	lines = append(lines, r.headline().lines()...)
+	_, err := io.WriteString(w, strings.Join(slices.CompactFunc(lines, func(a, b string) bool { return a+b == "" }), "\n")+"\n")
+	return err
+}
+
+// detailsText returns the result of each fault, the violations, the findings, and what was not tested.
+func (r *Report) detailsText() []string {
 	lines := []string{""}
 	for _, doubt := range r.allDoubts() {
 		lines = append(lines, wrap("warning ", doubt)...)
 	}
-	for _, s := range slices.Backward(r.printedRows("below")) { // the most urgent stay on the screen
+	for _, s := range slices.Backward(r.printedRows()) { // the most urgent stay on the screen
 		if s.Outcome == Passed && !r.OnlyScenarios {
 			if strings.HasPrefix(s.Name, randomFaults) { // the name of a scenario stands for its fault
 				s.Result = s.Fault + "; " + s.Result
@@ -89,32 +114,32 @@ func (r *Report) WriteText(w io.Writer) error {
 			lines = append(lines, s.text(r.OnlyScenarios || s.Outcome == Broken)...)
 		}
 	}
-	seeds := r.seeds()
-	repeat := fmt.Sprintf("%s. To repeat: %s", capitalize(seeds), phrase.Printable(r.Command))
 	lines = slices.Concat(lines, r.violationsText(), r.findingsText(), []string{""})
 	for _, f := range r.untested() {
 		lines = append(lines, wrap(capitalize(f.Name)+": ", f.Value)...)
 	}
-	lines = append(lines, "", repeat)
-	for _, f := range slices.Backward(r.conditions()) {
-		lines = append(lines, wrap("  "+f.Name+": ", f.Value)...)
-	}
-	lines = slices.Concat(lines, []string{""}, r.headline().lines())
-	_, err := io.WriteString(w, strings.Join(slices.CompactFunc(lines, func(a, b string) bool { return a+b == "" }), "\n")+"\n")
-	return err
+	return lines
 }
 
-// lines returns the verdict for a terminal.
+// lines returns the summary for a terminal.
 func (h headline) lines() []string {
 	lines := wording.Fill(h.Title+": ", "  ", h.Text())
+	if h.Survived != "" {
+		lines = append(lines, wording.Fill("Survived: ", "  ", h.Survived+".")...)
+	}
+	if h.Heading != "" {
+		lines = append(lines, h.Heading)
+	}
 	for _, a := range h.Answers {
-		lines = append(lines, wording.Fill("", "  ", a.Heading())...)
-		for _, toDo := range a.ToDo {
-			lines = append(lines, wrap("  - ", toDo)...)
+		for _, x := range a.statements() {
+			lines = append(lines, wording.Fill("", "  ", x.Harm)...)
+			if x.Fix != "" {
+				lines = append(lines, wrap("  fix: ", x.Fix)...)
+			}
 		}
 	}
-	if h.Note != "" {
-		lines = append(lines, h.Note)
+	if h.Notes != nil {
+		lines = append(lines, wording.Fill("", "", strings.Join(h.Notes, " "))...)
 	}
 	return lines
 }
@@ -145,13 +170,10 @@ func (r *Report) violationsText() []string {
 	if r.OK() {
 		return nil
 	}
-	lines, retell := []string{"", "Violations:"}, r.retelling()
+	lines, retell := []string{"", "Broken guarantees:"}, r.retelling()
 	for _, v := range firstN(r.Verdict.Violations, textViolations) {
-		head, text := v.Invariant, v.Text
-		if meaning := invariant.Describe(v.Invariant); meaning != "" {
-			head += " (" + meaning + ")"
-		}
-		if head += " " + when(v); v.Key != "" {
+		head, text := fmt.Sprintf("%q %s", guarantee(v), when(v)), v.Text
+		if v.Key != "" {
 			head += fmt.Sprintf(", key %q", v.Key)
 		}
 		if len(v.Clients) > 0 {
@@ -166,6 +188,11 @@ func (r *Report) violationsText() []string {
 		lines = append(lines, fmt.Sprintf("  … and %d more", more))
 	}
 	return lines
+}
+
+// guarantee returns the words for what v has broken. A program may record violations of its own.
+func guarantee(v history.Violation) string {
+	return cmp.Or(invariant.Describe(v.Invariant), v.Invariant)
 }
 
 // when says where to look for a violation.

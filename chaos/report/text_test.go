@@ -56,33 +56,32 @@ passed  random faults: 1234 leases during 2 faults of 2 kinds; no lock had two
 
 Seed 42. To repeat: distlock chaos --seed 42
   embedded: 3 nodes, 1 client, 30.1s
-  settings: TTL 800ms, RestartGuard 1s; all others are the library's defaults
 
-Safe: No violation found on a quorum of 3, with TTL 800ms, RestartGuard 1s. A
-  restart without data can still repeat a job of Once.
-A quorum of 3: safe for locks with RestartGuard (off by default), not for Once
-  - a restart without data loses completion records of Once, and without the
-    guard also locks: set appendonly to yes and appendfsync to always (with
-    CONFIG SET first, or the next restart loses the data); or, for locks but not
-    for Once, set RestartGuard (--restart-guard) to your longest TTL (30s by
-    default)
+Passed: No bug was found in 2 random faults, with the default Config except for
+  TTL 800ms, RestartGuard 1s.
+What remains, and what to do about it:
+A quorum of 3: safe for locks with RestartGuard, not for Once
+A quorum of 3: a restart without data can repeat a job of Once
+  fix: turn on AOF persistence on each master
+For AOF, set appendonly to yes and appendfsync to always with CONFIG SET, and
+then in redis.conf. Changing only the file loses the data at the next restart.
 `
 
 const textWith = `
 VIOLATED  random faults: 1234 leases during 2 faults of 2 kinds
-    result: 1 violation of the library's invariants
+    result: 1 violation of the library's guarantees
     to do:  report this as a bug, with the report's JSON file
 
-Violations:
-  I1 (no two holders at one time) at 12.346s, key "jobs", by c0 and c1:
+Broken guarantees:
+  "no two holders at one time" at 12.346s, key "jobs", by c0 and c1:
     both held it
 
 Seed 42. To repeat: distlock chaos --seed 42
   ended early: interrupted
   embedded: 3 nodes, 1 client, 30.1s
-  settings: TTL 800ms, RestartGuard 1s; all others are the library's defaults
+  settings: the default Config except for TTL 800ms, RestartGuard 1s
 
-Violated: 1 violation of the library's invariants.
+Violated: 1 violation of the library's guarantees.
 A quorum of 3: VIOLATED
 `
 
@@ -90,7 +89,7 @@ func TestTextWithoutViolations(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, smallReport().WriteText(&b))
 	require.Equal(t, textWithout, b.String())
-	require.Regexp(t, `^Safe: No violation found on a quorum of 3.*RestartGuard.* \(1234 leases, 2 faults, 30.1s, seed 42\)$`,
+	require.Regexp(t, `^Passed: No bug was found in 2 random faults.*RestartGuard.* \(1234 leases, 2 faults, 30.1s, seed 42\)$`,
 		smallReport().Summary())
 }
 
@@ -112,7 +111,7 @@ func TestTextWithAViolation(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	require.Equal(t, textWith, b.String())
-	require.Equal(t, "Violated: 1 violation of the library's invariants. A quorum of 3: VIOLATED. "+
+	require.Equal(t, "Violated: 1 violation of the library's guarantees. A quorum of 3: VIOLATED. "+
 		"(1234 leases, 2 faults, 30.1s, seed 42, ended early: interrupted)", r.Summary())
 }
 
@@ -191,6 +190,6 @@ func TestTheTextAndThePageNameWhatWasNotCoveredOrChecked(t *testing.T) {
 		var out strings.Builder
 		require.NoError(t, write(&out))
 		require.Contains(t, out.String(), "never injected: tls, and met by no operation: slow")
-		require.Contains(t, out.String(), "I11 (goroutines and connections do not leak): the run ended early")
+		require.Regexp(t, `goroutines and connections do not leak\S+: the run ended early`, out.String())
 	}
 }

@@ -121,7 +121,7 @@ func (t *timeline) addFault(in *history.Injection, nodes, clients *names, fault 
 func (t *timeline) addMarks(r *Report, keys *names, retell func(string) string) {
 	for _, m := range firstN(r.randomViolations(), timelineMarks) {
 		t.Marks = append(t.Marks, timelineMark{
-			At: micros(m.At), Bad: true, Name: m.Invariant + " violated", Text: retell(m.Text), Key: keys.of(m.Key),
+			At: micros(m.At), Bad: true, Name: "broken: " + guarantee(m), Text: retell(m.Text), Key: keys.of(m.Key),
 		})
 	}
 	for _, d := range firstN(r.Verdict.Demonstrations, timelineMarks) {

@@ -34,7 +34,7 @@ func TestChaosUsesTheServersOfTheEnvironmentOnlyIfAsked(t *testing.T) {
 	requireNoViolation(t, code, dir, stdout+stderr)
 	require.Contains(t, strings.Join(strings.Fields(stdout), " "), "Keys do not expire on "+server.Addr())
 	require.Contains(t, stdout, "servers: 1 node ("+server.Addr()+")")
-	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms --restart-guard 0s\n")
+	require.Contains(t, stdout, "--clients 1 --nodes-from-env --ttl 200ms\n")
 
 	t.Setenv(connect.NodesEnv, " ")
 	code, _, stderr, _ = chaosProcess(t, "--nodes-from-env")
@@ -55,9 +55,10 @@ func TestChaosReportsAnUnsafeServerWithTheUsersSettings(t *testing.T) {
 		"--no-scenarios")
 	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
 	require.Regexp(t, `(?s)unsafe: .*\nstarting.*Inconclusive: A setting of the servers is unsafe.*noeviction`, stdout)
-	require.Regexp(t, `TTL 500ms, NodeTimeout 150ms, RetryDelay 6.25ms, MaxRetryDelay 50ms,\s+RestartGuard 500ms`, stdout)
+	require.Regexp(t, "TTL 500ms, NodeTimeout 150ms, RetryDelay 6.25ms, MaxRetryDelay 50ms, RestartGuard 500ms",
+		strings.Join(strings.Fields(stdout), " "))
 	report := readReport(t, dir)
-	require.Equal(t, "distlock chaos --seed 3 --duration 1s --clients 6 --no-scenarios --node redis://app@"+s.Addr()+
+	require.Equal(t, "distlock chaos --seed 3 --duration 1s --no-scenarios --node redis://app@"+s.Addr()+
 		` --ttl 500ms --node-timeout 150ms --restart-guard 500ms --prefix 'it'\''s:' --password-file `+file, report.Command)
 	require.Positive(t, report.Counts["acquired"])
 	var json strings.Builder
@@ -97,18 +98,16 @@ func TestChaosRunsWithoutFencingOnAServerThatRefusesTime(t *testing.T) {
 	require.Contains(t, slices.Collect(maps.Values(report.Unchecked)), "NoFencing is set")
 }
 
-func TestChaosSaysWhichFlagTurnsItsGuardOff(t *testing.T) {
+func TestChaosHasNoGuardUnlessItIsGivenOne(t *testing.T) {
 	t.Parallel()
-	s := redistest.Start(t, "--rename-command", "INFO", "hidden-info")
+	s := redistest.Start(t, "--rename-command", "INFO", "hidden-info") // A guard needs INFO.
 	brief := []string{"--node", s.Addr(), "--ttl", "400ms", "--duration", "1s", "--no-scenarios"}
-	code, stdout, stderr, _ := chaosProcess(t, brief...)
-	require.Equal(t, chaoscmd.ExitNoRun, code, "%s%s", stdout, stderr)
-	require.Regexp(t, "this run's default.*pass --restart-guard 0", stderr)
-
-	// Without the flag, the run would have its default guard.
-	_, _, stderr, _ = chaosProcess(t, append(brief, "--restart-guard", "1s")...)
-	require.Contains(t, stderr, "leave the guard out, and pass --restart-guard 0 to this run")
-
-	code, stdout, stderr, dir := chaosProcess(t, append(brief, "--restart-guard", "0")...)
+	code, stdout, stderr, dir := chaosProcess(t, brief...)
 	requireNoViolation(t, code, dir, stdout+stderr)
+	require.Zero(t, readReport(t, dir).Guard)
+	require.NotContains(t, stdout, "MinReplicas")
+
+	code, _, stderr, _ = chaosProcess(t, append(brief, "--restart-guard", "1s")...)
+	require.Equal(t, chaoscmd.ExitNoRun, code)
+	require.Contains(t, stderr, "leave the guard out")
 }

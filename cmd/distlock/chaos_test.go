@@ -92,11 +92,11 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
 	t.Parallel()
 	code, stdout, stderr, dir := chaosProcess(t,
-		"--scenario", "restart-without-data", "--restart-guard", "0", "--ttl", "1m", "--no-recovery")
+		"--scenario", "restart-without-data", "--ttl", "1m", "--no-recovery")
 	requireNoViolation(t, code, dir, stdout+stderr)
-	require.Contains(t, stdout, "\nUnsafe with these settings: ")
+	require.Contains(t, stdout, "\nPassed: ")
 	require.Contains(t, stdout, "distlock chaos --scenario restart-without-data --ttl 1m0s")
-	require.Regexp(t, `(?s)--restart-guard\s+0s\s+--no-recovery\n.*settings: .*NoRecovery`, stdout)
+	require.Regexp(t, `(?s) --no-recovery\n.*NoRecovery.*a restart can lose a lock\n  fix: turn on AOF`, stdout)
 	text, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.json"))
 	require.NoError(t, err)
 	var result struct {
@@ -198,10 +198,10 @@ func TestChaosTestsTheMasterOfSentinelsAndOfACluster(t *testing.T) {
 	cluster := redistest.StartCluster(t, 2, 0)
 	seed := "redis://" + cluster.Nodes[0].Addr()
 	for _, c := range []struct{ flag, url, repeated, says string }{
-		{"--sentinel", sentinel + "&password=", "--sentinel", "One master with Sentinel and 1 replica: UNSAFE in a failover"},
-		{"--node", sentinel, "--sentinel", "set MinReplicas (--min-replicas) to 1"},
+		{"--sentinel", sentinel + "&password=", "--sentinel", "One master with Sentinel and 1 replica: a failover can lose a lock"},
+		{"--node", sentinel, "--sentinel", "fix: set Config.MinReplicas to 1"},
 		{"--cluster", seed, "--cluster", "no slot moved"},
-		{"--node", seed, "--cluster", "A Cluster: UNSAFE in a restart"},
+		{"--node", seed, "--cluster", "A Cluster: a restart can lose a lock"},
 	} {
 		code, stdout, stderr, dir := chaosProcess(t, c.flag, c.url, "--scenario", "permits,failover", "--ttl", "2s")
 		requireNoViolation(t, code, dir, stdout+stderr)

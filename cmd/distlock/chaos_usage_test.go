@@ -90,9 +90,10 @@ func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 	for _, name := range chaos.Scenarios() {
 		require.Contains(t, stdout, name)
 	}
-	for _, code := range []string{"0  nothing", "1  something", "2  it could not run"} {
+	for _, code := range []string{"0  Passed", "1  Violated", "2  Inconclusive"} {
 		require.Contains(t, stdout, code)
 	}
+	require.Greater(t, strings.Index(stdout, "--simulate"), strings.Index(stdout, "Exit codes"), "maintainers come last")
 }
 
 func TestChaosChecksTheReportFileBeforeTheRun(t *testing.T) {

@@ -31,7 +31,7 @@ func requireKnownFlags(t *testing.T, subcommand, text string) {
 
 func TestTheGlossaryOfASubcommandNamesOnlyItsFlagsOrThoseOfRun(t *testing.T) {
 	onlyInChaos := []wording.Term{
-		wording.ChaosClients, wording.ChaosGuard, wording.ChaosGuardOff, wording.ChaosKeyPrefix, wording.ChaosNodes,
+		wording.ChaosClients, wording.ChaosGuard, wording.ChaosKeyPrefix, wording.ChaosNodes,
 	}
 	for _, name := range []string{"chaos", "check", "status", "list", "release"} {
 		for term, words := range output.GlossaryOf(newRoot(nil).Command(name)) {

@@ -169,9 +169,7 @@ func lossesOfCheck(findings []distlock.Finding) map[deployment.Event]deployment.
 // runChaos plays one short scenario, and returns the summary of the report.
 func (s *site) runChaos(t *testing.T, cfg distlock.Config) string {
 	o := chaos.Options{Client: s.client, Scenarios: []string{"lease-moved"}, TTL: cfg.TTL, Guard: cfg.RestartGuard, Config: cfg}
-	if o.KeyPrefix = cfg.KeyPrefix; o.Guard == 0 {
-		o.Guard = -1
-	}
+	o.KeyPrefix = cfg.KeyPrefix
 	for i := 0; i < s.masters && s.client == nil; i++ {
 		o.URLs = append(o.URLs, "redis://"+s.servers[i].Addr())
 	}
@@ -195,10 +193,11 @@ func lossesOfChaos(t *testing.T, summary string) map[deployment.Event]deployment
 		event deployment.Event
 		loss  deployment.Loss
 	}{
-		{"a restart without data loses completion records", deployment.Restart, deployment.Successes},
-		{"a failover loses completion records", deployment.Failover, deployment.Successes},
-		{"a restart loses locks", deployment.Restart, deployment.Locks},
-		{"a failover loses locks", deployment.Failover, deployment.Locks},
+		{"a restart without data can repeat a job of Once", deployment.Restart, deployment.Successes},
+		{"a failover can repeat a job of Once", deployment.Failover, deployment.Successes},
+		{"a restart can lose a lock", deployment.Restart, deployment.Locks},
+		{"parallel restarts can lose a lock", deployment.Restart, deployment.Locks},
+		{"a failover can lose a lock", deployment.Failover, deployment.Locks},
 		{"set maxmemory-policy to noeviction", deployment.Eviction, deployment.Locks},
 	} {
 		if strings.Contains(summary, c.says) {
@@ -206,9 +205,9 @@ func lossesOfChaos(t *testing.T, summary string) map[deployment.Event]deployment
 		}
 	}
 	require.Regexp(t, map[deployment.Loss]string{
-		deployment.Nothing:   "^Safe: .*: safe, also for Once",
-		deployment.Successes: "^Safe: .*repeat a job of Once.*: safe for locks .*, not for Once",
-		deployment.Locks:     "^(Unsafe|Inconclusive: A setting).*: UNSAFE",
+		deployment.Nothing:   "^Passed: .*: safe, also for Once",
+		deployment.Successes: "^Passed: .*: safe for locks .*, not for Once",
+		deployment.Locks:     "^(Passed: .*But your servers need a setting|Inconclusive: A setting)",
 	}[worst], summary)
 	return losses
 }

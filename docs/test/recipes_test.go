@@ -247,10 +247,10 @@ func TestTheJobForOneReplicaAcceptsOneRiskAndNoOther(t *testing.T) {
 	requireResult(`^risky .*\[failover-loses-locks\] \(accepted\)\npassed\n$`)
 	require.NoError(t, locker.Do(t.Context(), "export", work))
 
-	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --restart-guard 0 --sentinel "+
+	verdict := sh.run(t, t.TempDir(), "distlock chaos --no-scenarios --sentinel "+
 		"'redis://s1.example.com:26379?master_name=main' || true")
 	verdict = strings.Join(strings.Fields(verdict), " ")
-	require.Regexp(t, "in a failover.*--accept failover-loses-locks", verdict)
+	require.Regexp(t, "--accept failover-loses-locks.*a failover can lose a lock", verdict)
 
 	for i, id := range []string{"eviction", "replica-eviction"} {
 		s[i].Do("CONFIG", "SET", "maxmemory-policy", "volatile-lru")

@@ -7,6 +7,7 @@
 //	Commands     the subcommands
 //	Flags        grouped by Category, in the order of their first flags
 //	Description  details and exit codes
+//	Flags        those of the Category [ForMaintainers]
 //
 // UsageText and Description are written as they are, so their authors keep them within [Width].
 package help
@@ -26,6 +27,9 @@ import (
 // Width is the most columns that a line may have.
 const Width = wording.Width
 
+// ForMaintainers is the Category of the flags that only those need who work on the library.
+const ForMaintainers = "For maintainers of the library"
+
 // Install replaces the flag parser's help for all commands of the program.
 func Install() {
 	cli.HelpPrinter = func(w io.Writer, _ string, cmd any) {
@@ -35,13 +39,19 @@ func Install() {
 
 func page(cmd *cli.Command) string {
 	parts := []string{Wrap(cmd.FullName()+": ", cmd.Usage), cmd.UsageText}
-	for _, g := range groups(cmd) {
-		parts = append(parts, g.heading+":\n"+strings.Join(g.entries, "\n"))
-	}
+	var last []string
 	if cmd.Description != "" {
-		parts = append(parts, cmd.Description)
+		last = append(last, cmd.Description)
 	}
-	return strings.Join(parts, "\n\n") + "\n"
+	for _, g := range groups(cmd) {
+		text := g.heading + ":\n" + strings.Join(g.entries, "\n")
+		if g.heading == ForMaintainers {
+			last = append(last, text)
+		} else {
+			parts = append(parts, text)
+		}
+	}
+	return strings.Join(append(parts, last...), "\n\n") + "\n"
 }
 
 // A group is a list of subcommands or of flags.

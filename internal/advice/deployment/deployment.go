@@ -6,7 +6,6 @@ package deployment
 import (
 	"slices"
 
-	"github.com/lilith/distlock/internal/advice/finding"
 	"github.com/lilith/distlock/internal/advice/wording"
 	"github.com/lilith/distlock/internal/majority"
 )
@@ -170,18 +169,6 @@ func LimitHarm(hasFencing bool) string {
 		return "check fencing tokens in the work"
 	}
 	return "make the work safe to run twice"
-}
-
-// WithOneReplica follows ThenLocksStop for a master with one replica, whose locks stay available only with the risk that
-// the recovery leaves. limitHarm is a result of [LimitHarm]. hasGuard means that the servers support a failover guard.
-func WithOneReplica(g wording.Glossary, limitHarm string, hasGuard bool) string {
-	both := "use a quorum"
-	if hasGuard {
-		both = g.Sprintf("use two replicas and %s", wording.FailoverGuard)
-	}
-	return g.Sprintf(". To keep locks available instead, %s, "+
-		"and accept the remaining risk with distlock check --accept %s. To be both safe and available, %s",
-		limitHarm, finding.FailoverLosesLocks.ID, both)
 }
 
 // InTheFile follows a remedy that changes a server's settings. Those of CONFIG SET end with its process.

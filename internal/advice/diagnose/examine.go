@@ -69,7 +69,6 @@ type Report struct {
 	Guarded []distlock.Finding
 
 	Replicas      int  // the most that a master has
-	SupportsGuard bool // the Config lacks the guard that suits a master, and that guard would work there
 	CannotConfirm bool // MinReplicas would refuse locks on a master, as if it refuses WAIT or may have no replica
 
 	// RestartLoses is the most that the restart of a master is known to lose. MayLoseMore means that the

@@ -231,10 +231,7 @@ func (r *Report) addLosses(v *visit) {
 	if s.info == nil {
 		return
 	}
-	canConfirm := s.doubtAboutReplicas() == ""
-	fitsRestartGuard, fitsFailoverGuard := s.isVolatile() && s.mayAdviseGuard(), canConfirm && s.mayAdviseFailoverGuard()
-	r.SupportsGuard = r.SupportsGuard || fitsRestartGuard || fitsFailoverGuard
-	r.CannotConfirm = r.CannotConfirm || !canConfirm
+	r.CannotConfirm = r.CannotConfirm || s.doubtAboutReplicas() != ""
 	if r.Replicas = max(r.Replicas, s.server().Replicas); s.isVolatile() || s.checkGuard() != nil {
 		r.RestartLoses = max(r.RestartLoses, s.loses(deployment.Restart))
 	}
@@ -258,5 +255,5 @@ func (s *settings) checkGuard() *distlock.Finding {
 	}
 	return finding.NoRunID.New(
 		s.words.Sprintf("it has no run_id of its own, so %s cannot notice a restart", wording.RestartGuard),
-		s.words.Sprintf("%s, and make sure that the server keeps its data in a restart", wording.LeaveGuardOut))
+		"leave the guard out, and make sure that the server keeps its data in a restart")
 }

@@ -63,7 +63,7 @@ var (
 	withoutGuard   = wording.Messagef("%s; set %s to the number of replicas; %s", persist, wording.MinReplicas, leaveGuardOut)
 
 	withoutRestartGuard = wording.Messagef("%s; %s", persist, leaveGuardOut)
-	leaveGuardOut       = wording.Messagef("wait for the longest TTL; and only then %s", wording.LeaveGuardOut)
+	leaveGuardOut       = wording.Messagef("wait for the longest TTL; and only then leave the guard out")
 )
 
 const persist = "turn on appendonly and appendfsync always while the server runs"

@@ -44,8 +44,6 @@ const (
 // Advice that differs by more than a name.
 const (
 	AcceptPolling Term = "set Config.NoWakeups"
-	ChaosGuardOff Term = "set Options.Guard to -1"
-	LeaveGuardOut Term = "leave the guard out"
 	RenewInstead  Term = "and let WithMaxHold or WithAutoExtend renew the lock for longer work"
 	UseAnotherKey Term = "use another key or Config.KeyPrefix"
 

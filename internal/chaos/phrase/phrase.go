@@ -2,7 +2,6 @@
 package phrase
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/lilith/distlock/chaos/history"
 	"github.com/lilith/distlock/internal/advice/deployment"
 	"github.com/lilith/distlock/internal/advice/wording"
-	"github.com/lilith/distlock/internal/majority"
 )
 
 // Duration rounds a duration to about three digits.
@@ -101,12 +99,6 @@ const UseFencing = "make your database check Handle.FencingToken"
 // TurnOnFencing replaces UseFencing in a run with NoFencing, whose server may be unable to make fencing tokens.
 const TurnOnFencing = "leave out NoFencing (--no-fencing), on a server whose scripts may call TIME, and " + UseFencing
 
-// UseFailoverGuard returns the alternative to the remedies for a master with so many replicas.
-func UseFailoverGuard(replicas int) string {
-	return fmt.Sprintf("or, for locks alone, with %s: set MinReplicas to %d and FailoverGuard (--failover-guard) to your longest TTL; "+
-		"a Cluster needs a hash tag", Plural(replicas, "replica"), majority.OfReplicas(replicas))
-}
-
 // AgainstRestart returns the remedy for a restart without data. ttl is the user's TTL, or 0 if it is not known.
 func AgainstRestart(kind deployment.Kind, ttl time.Duration) string {
 	v := deployment.Values{Guard: "your longest TTL (30s by default)"}
@@ -116,19 +108,10 @@ func AgainstRestart(kind deployment.Kind, ttl time.Duration) string {
 	return Remedy(kind, deployment.Restart, v)
 }
 
-// SetMinReplicas returns the remedy for a failover. replicas is their number, or "" if it is not known.
-func SetMinReplicas(replicas string) string {
-	v := deployment.Values{Replicas: cmp.Or(replicas, "the number of replicas")}
-	return Remedy(deployment.Replicated, deployment.Failover, v) + deployment.ThenLocksStop
+// SetMinReplicas returns the remedy for a failover.
+func SetMinReplicas() string {
+	return Remedy(deployment.Replicated, deployment.Failover, deployment.Values{Replicas: "the number of replicas"}) + deployment.ThenLocksStop
 }
-
-// WithOneReplica is [deployment.WithOneReplica], with the names for programs and for the command.
-func WithOneReplica(limitHarm string, hasGuard bool) string {
-	return deployment.WithOneReplica(bothNames, limitHarm, hasGuard)
-}
-
-// AcceptFailovers is the short form of WithOneReplica, for a run that does not know the user's replicas.
-const AcceptFailovers = "; or accept the risk, with fencing tokens"
 
 // KeptItsLock begins the result of a scenario in which the recovery has saved the lock of one holder, and not of another.
 const KeptItsLock = "the holder kept its lock"

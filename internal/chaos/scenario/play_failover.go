@@ -27,10 +27,8 @@ var onlyOldMaster, onlyNewMaster = span{oldMaster, oldMaster + 1}, span{newMaste
 func failover(s *stage) {
 	s.describe("a replica takes over from its master")
 	switch {
-	case s.setup.Existing && s.cfg.MinReplicas > 0:
-		s.conclude(report.NotRun, "a run never fails over your servers", "run it with your settings and --processes")
 	case s.setup.Existing:
-		s.conclude(report.NotRun, "a run never fails over your servers", "if they have replicas, "+phrase.SetMinReplicas(""))
+		s.conclude(report.NotRun, "a run never fails over your servers", withProcesses)
 	case s.setup.StartReplicated == nil:
 		s.skip("independent masters have no replicas")
 	case s.ctx.Err() != nil:
@@ -40,7 +38,7 @@ func failover(s *stage) {
 	}
 	// No lease expires during this play. A restart guard is no help: to a new client, the replica is old. These nodes are
 	// too young to show that, so the actors have no guard. But they lack the recovery if the user's guard replaces it.
-	s.cfg.NoRecovery = s.cfg.NoRecovery || s.setup.HasUsersGuard
+	s.cfg.NoRecovery = s.cfg.NoRecovery || s.cfg.RestartGuard > 0
 	s.cfg.TTL, s.cfg.RestartGuard, s.cfg.MinReplicas = max(s.ttl, time.Minute, 10*s.cfg.NodeTimeout), 0, s.setup.MinReplicas
 	s.startReplicated(1 + max(s.cfg.MinReplicas, 1))
 	s.step("this attempt has a TTL of %v, and no restart guard", s.cfg.TTL)
@@ -93,7 +91,7 @@ func (s *stage) needsReplicas(harm string) {
 		s.result.remedied, s.result.setting = append(s.result.remedied, &remedied), "MinReplicas"
 	}
 	s.result.remedied = append(s.result.remedied, s.setup.withFailoverGuard())
-	s.conclude(report.NeedsSetting, harm, phrase.SetMinReplicas(""))
+	s.conclude(report.NeedsSetting, harm, phrase.SetMinReplicas())
 }
 
 func (s *stage) startReplicated(nodes int) {

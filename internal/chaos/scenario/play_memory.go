@@ -15,6 +15,12 @@ import (
 
 // Scenarios in which nodes lose a lease that still runs.
 
+// Why a scenario is not played on existing servers, and what to do.
+const (
+	neverRestarts = "a run never restarts your servers"
+	withProcesses = "run it with your settings and --processes instead of --node"
+)
+
 // restartWithoutData restarts the pivot. The restart guard has two ways to notice that, so there are two
 // rivals: one that knew the node before, and one that has only the node's uptime.
 func restartWithoutData(s *stage) {
@@ -27,9 +33,9 @@ func restartWithoutData(s *stage) {
 		s.describe("two of the holder's nodes restart empty")
 	}
 	if s.setup.Existing && s.setup.FailoverGuard > 0 {
-		s.skip("a run never restarts your servers; to FailoverGuard, a restart is like a failover")
+		s.skip(neverRestarts + "; to FailoverGuard, a restart is like a failover")
 	} else if s.setup.Existing {
-		s.conclude(report.NotRun, "a run never restarts your servers", "run it with your settings and --processes instead of --node")
+		s.conclude(report.NotRun, neverRestarts, withProcesses)
 	}
 	if server.HasRecovery(s.cfg) {
 		s.restartWithRecovery()
@@ -77,7 +83,7 @@ func (s *stage) restart(nodes span) time.Time {
 	s.kill(nodes)
 	restarted := time.Now()
 	for i := range nodes.all {
-		s.must(s.cluster.Restart(s.ctx, i), "the restart")
+		s.must(s.cluster.Restart(s.ctx, i, false), "the restart")
 	}
 	s.step("restart of %v without data", nodes)
 	return restarted

@@ -44,6 +44,7 @@ var catalogue = []scenario{
 	{"holder-cut-off", holderCutOff},
 	{"holder-paused", holderPaused},
 	{"restart-without-data", restartWithoutData},
+	{"rolling-restart", rollingRestart},
 	{Failover, failover},
 	{"clock-jump", clockJump},
 	{"client-clock", clientClock},
@@ -98,8 +99,8 @@ type Node interface {
 // A Cluster is the nodes of one play.
 type Cluster struct {
 	Nodes   []Node
-	Logins  []server.Login                            // of each node
-	Restart func(ctx context.Context, node int) error // starts a node that has crashed, without its data
+	Logins  []server.Login                                           // of each node
+	Restart func(ctx context.Context, node int, withData bool) error // starts a node that has crashed
 	Close   func() error
 
 	// Direct connects to a server past its node's proxy, so that the faults of Node miss the connection.
@@ -136,7 +137,6 @@ type Setup struct {
 	StartReplicated func(n int) (*Cluster, error)
 	MinReplicas     int
 	FailoverGuard   time.Duration
-	HasUsersGuard   bool // the user has chosen Config.RestartGuard, which is otherwise for other deployments
 
 	Dial server.Dialer // makes the clients of each actor
 

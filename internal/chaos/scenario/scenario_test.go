@@ -69,8 +69,10 @@ func setupOf(t *testing.T, start starter, n int, cfg distlock.Config) scenario.S
 
 func clusterOf(c *chaos.Cluster) *scenario.Cluster {
 	sc := &scenario.Cluster{
-		Restart: func(ctx context.Context, i int) error { return c.Nodes()[i].Start(ctx, chaos.Empty) },
-		Close:   c.Close,
+		Restart: func(ctx context.Context, i int, withData bool) error {
+			return c.Nodes()[i].Start(ctx, map[bool]chaos.Memory{false: chaos.Empty, true: chaos.Kept}[withData])
+		},
+		Close: c.Close,
 	}
 	sc.Direct = func(ctx context.Context, i int) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", sc.Logins[i].Addr)
@@ -116,6 +118,7 @@ func usualOutcomes(n int) map[string]report.Outcome {
 		want[name] = report.NeedsFencing
 	}
 	want[scenario.Failover] = report.NotRun // package chaos has the nodes for it, and its tests
+	want["rolling-restart"] = report.NotRun // because of the guard
 	if n <= 2 {
 		want["minority-down"] = report.NotRun
 	}
@@ -193,6 +196,29 @@ func TestWithTheRecoveryOnlyAHolderThatIsCutOffOverlapsAfterARestart(t *testing.
 			require.Equal(t, "I1", r.Violation.Invariant)
 		})
 	}
+}
+
+func TestARollingRestartPassesOnlyIfLocksGoOn(t *testing.T) {
+	t.Parallel()
+	const name = "rolling-restart"
+	cfg := roomy
+	cfg.RestartGuard = 0
+	setup := setupOf(t, chaos.StartEmbedded, 3, cfg)
+	r := requireOutcomes(t, setup, map[string]report.Outcome{name: report.Passed})[name]
+	require.Contains(t, r.Result, "the holder kept its lock")
+
+	start := setup.Start
+	setup.Names, setup.Config.MaxRetries = []string{name}, 1
+	setup.Start = func(prefix string) (*scenario.Cluster, error) {
+		c, err := start(prefix)
+		if err == nil {
+			c.Restart = func(context.Context, int, bool) error { return nil } // so no node comes back
+		}
+		return c, err
+	}
+	r = scenario.Run(t.Context(), 3, setup)[0][0]
+	require.NotEqual(t, report.Passed, r.Outcome)
+	require.Contains(t, r.Result, "although a majority of the nodes was always up")
 }
 
 func TestALibraryThatBreaksAPromiseIsReported(t *testing.T) {

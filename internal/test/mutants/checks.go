@@ -147,7 +147,7 @@ func (p *prover) runChaos(t trial) (findings, error) {
 	if err != nil {
 		return findings{}, err
 	}
-	options := "--nodes 1 --plain --restart-guard 0"
+	options := "--nodes 1 --plain"
 	switch t.mode {
 	case processes:
 		options += " --processes"
@@ -157,7 +157,7 @@ func (p *prover) runChaos(t trial) (findings, error) {
 			return findings{}, err
 		}
 		defer server.Close()
-		options = "--restart-guard 0 --node " + server.Addr()
+		options = "--node " + server.Addr()
 		if t.options != aimed {
 			options += " --allow-destructive" // The fault noscript deletes the server's scripts.
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/chaos/report"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 	"github.com/lilith/distlock/cmd/distlock/internal/output"
@@ -83,16 +84,19 @@ func runReal(ctx context.Context, cmd *cli.Command) error {
 	o.Observe = display.Show
 	words := glossary(cmd)
 	wording.SetGlossary(&o, words)
-	report, err := chaos.Run(ctx, o)
+	result, err := chaos.Run(ctx, o)
 	display.End()
 	if err != nil {
 		err = NoRun(reword.Error(err, words))
 	}
-	if report == nil {
+	if result == nil {
 		return err
 	}
-	report.Command = withSecretFlags(cmd, report.Command+servers)
-	finished := finish(cmd, report)
+	if err != nil && result.Conclusion() == report.Safe { // The headline must agree with the exit code.
+		result.Doubts = append(result.Doubts, "The run ended with an error")
+	}
+	result.Command = withSecretFlags(cmd, result.Command+servers)
+	finished := finish(cmd, result)
 	if err == nil || finished == nil {
 		return cmp.Or(err, finished)
 	}

@@ -6,11 +6,12 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
+	"github.com/lilith/distlock/internal/help"
 )
 
 // Flags returns the flags that [Run] reads, the common ones first.
 func Flags() []cli.Flag {
-	return slices.Concat(commonFlags(), serverFlags(), faultFlags(), simulationFlags())
+	return slices.Concat(commonFlags(), serverFlags(), faultFlags(), maintainerFlags())
 }
 
 func commonFlags() []cli.Flag {
@@ -18,19 +19,17 @@ func commonFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "node", Usage: "test your server at `URL`; repeat it for a quorum"},
 		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
 		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL, a `TIME`", DefaultText: "800ms"},
-		&cli.DurationFlag{
-			Name: "restart-guard", DefaultText: "5/4 of the TTL; a run without options also tests 1 and 4 servers with it off",
-			Usage: "your Config.RestartGuard, a `TIME`; 0 for off, as in the library",
-		},
+		&cli.DurationFlag{Name: "restart-guard", Usage: "your Config.RestartGuard, a `TIME`", DefaultText: "off"},
 		&cli.DurationFlag{Name: "failover-guard", Usage: "your Config.FailoverGuard, a `TIME`", DefaultText: "off"},
 		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`", DefaultText: "0"},
 		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
 		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},
-		connect.NoFencingFlag(""),
 		&cli.StringFlag{
 			Name: "report", Value: "distlock-chaos.html", DefaultText: "distlock-chaos.html",
 			Usage: "write the report to `FILE`, and as JSON beside it; \"\" writes none",
 		},
+		connect.NoFencingFlag(""),
+		connect.NoRecoveryFlag(""),
 	}
 }
 
@@ -67,17 +66,16 @@ func faultFlags() []cli.Flag {
 		},
 		&cli.IntFlag{Category: group, Name: "nodes", Usage: "start `N` servers", DefaultText: "1, 4 and 5 side by side"},
 		&cli.IntFlag{Category: group, Name: "clients", Usage: "run `N` clients", DefaultText: "6"},
-		&cli.BoolFlag{Category: group, Name: "plain", Usage: "start the servers without TLS"},
-		connect.NoRecoveryFlag(group),
 	}
 }
 
-func simulationFlags() []cli.Flag {
-	const group = "Simulation"
+func maintainerFlags() []cli.Flag {
+	const group = help.ForMaintainers
 	return []cli.Flag{
+		&cli.BoolFlag{Category: group, Name: "plain", Usage: "start the servers without TLS"},
 		&cli.BoolFlag{
 			Category: group, Name: "simulate",
-			Usage: "run the library on virtual time; the seed chooses the settings, and the same seed gives the same run",
+			Usage: "run the library on virtual time; the seed chooses the settings and the faults",
 		},
 		&cli.IntFlag{Category: group, Name: "seeds", Usage: "simulate `N` seeds, from --seed on", DefaultText: "2000"},
 		&cli.IntFlag{Category: group, Name: "jobs", Usage: "simulate in `N` processes", DefaultText: "one for each CPU"},

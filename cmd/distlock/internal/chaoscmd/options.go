@@ -119,8 +119,6 @@ func parseOptions(cmd *cli.Command) (o chaos.Options, err error) {
 		return o, exit.Usagef("--ttl is %v: it must be from %v to %v", o.TTL, minTTL, maxTTL)
 	case o.Guard < 0:
 		return o, exit.Usagef("--restart-guard is %v: it must not be negative; 0 turns it off", o.Guard)
-	case o.Guard == 0 && cmd.IsSet("restart-guard"):
-		o.Guard = -1
 	}
 	if o.Duration == 0 {
 		o.Duration = max(defaultTTLs*o.TTL, minDuration)
@@ -177,7 +175,6 @@ func withSecretFlags(cmd *cli.Command, line string) string {
 // that has set it.
 func glossary(cmd *cli.Command) wording.Glossary {
 	g := output.GlossaryOf(cmd)
-	g[wording.LeaveGuardOut] += ", and " + g[wording.ChaosGuardOff] + " to this run" // which has a guard by default
 	g[wording.RenewInstead] = "here and in your programs"
 	switch {
 	case cmd.IsSet("node"):

@@ -18,11 +18,18 @@ import (
 func finish(cmd *cli.Command, result *report.Report) error {
 	out := cmd.Root().Writer
 	// The files come first, so that the verdict ends the output.
-	if err := errors.Join(writeReport(out, cmd.String("report"), result), result.WriteText(out)); err != nil {
-		return NoRun(err)
+	err := writeReport(out, cmd.String("report"), result)
+	if err != nil { // The headline must agree with the exit code.
+		result.Doubts = append(result.Doubts, "The report could not be written")
 	}
-	if !result.OK() {
+	err = errors.Join(err, result.WriteText(out))
+	switch {
+	case !result.OK() && err != nil:
+		return exit.Errorf(ExitViolation, "%v", err)
+	case !result.OK():
 		return &exit.Error{Code: ExitViolation} // the report has described it
+	case err != nil:
+		return NoRun(err)
 	}
 	played := slices.ContainsFunc(result.Scenarios, func(s report.Scenario) bool { return s.Outcome != report.NotRun })
 	switch {

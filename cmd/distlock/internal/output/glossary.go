@@ -42,8 +42,6 @@ func Glossary() wording.Glossary {
 			"master_name, user, password and read_timeout",
 
 		wording.AcceptPolling: "accept polling",
-		wording.ChaosGuardOff: "pass --restart-guard 0",
-		wording.LeaveGuardOut: "leave the guard out",
 		wording.RenewInstead:  "which is enough for work that renews its lock, as distlock run does until its job ends",
 		wording.UseAnotherKey: "use another --key",
 
