@@ -128,8 +128,9 @@ func TestAWriteThatIsHeldBackKeepsTheValuesOfItsContextButNotItsDeadline(t *test
 func TestVerifyNamesWhatIsWrongWithAFence(t *testing.T) {
 	const unfenced = `^chaos: the data of "k" has no working fence: it accepted \d stale writes?
   "." wrote at \S+, under a lease with the fencing token \d+
-  "." wrote at \S+, under an earlier lease with the token \d+; the test had held that write back since \S+, as a pause would
-  fix: make the write check the fencing token.*
+  "." wrote at \S+, under an earlier lease with the token \d+
+  that was write \d under its lease, and the test had held it back since \S+, as a pause would
+  fix: make that write check the fencing token.*
 .*the token 0 for the outer context`
 	for name, c := range map[string]struct {
 		turn func(w worker, data *row) error
@@ -261,7 +262,7 @@ func TestTheLastOfManyWritesIsTriedFirstAndTheLogNamesTheUntriedOnes(t *testing.
 	var data row
 	spy = runWorkers(t, chaos.NemesisOptions{}, turn(func(w worker) func(context.Context) error { return data.claim(w.token()) }))
 	require.Empty(t, spy.text)
-	require.Regexp(t, `fencing was tested in part.*of the 7 writes under a lease, a longer run would also try number 1, 2`, spy.log)
+	require.Regexp(t, `fencing was tested only in part: the work makes 7 writes, and no stale one was tried in place 1, 2`, spy.log)
 }
 
 func TestTheWritesOfALeaderAreHeldBack(t *testing.T) {

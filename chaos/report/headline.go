@@ -45,6 +45,7 @@ func (r *Report) headline() headline {
 	case Violated:
 		h.Title = "Violated"
 		h.Sentences = []string{phrase.Plural(len(r.Verdict.Violations), "violation") + " of the library's guarantees."}
+		h.Sentences = append(h.Sentences, fmt.Sprintf("The first breaks %q.", phrase.Printable(guarantee(r.Verdict.Violations[0]))))
 	case Inconclusive:
 		h.Title, h.Sentences, h.Survived = "Inconclusive", []string{r.mainDoubt()}, r.survived()
 	case Safe:

@@ -81,7 +81,8 @@ Seed 42. To repeat: distlock chaos --seed 42
   embedded: 3 nodes, 1 client, 30.1s
   settings: the default Config except for TTL 800ms, RestartGuard 1s
 
-Violated: 1 violation of the library's guarantees.
+Violated: 1 violation of the library's guarantees. The first breaks "no two
+  holders at one time".
 A quorum of 3: VIOLATED
 `
 
@@ -111,7 +112,8 @@ func TestTextWithAViolation(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, r.WriteText(&b))
 	require.Equal(t, textWith, b.String())
-	require.Equal(t, "Violated: 1 violation of the library's guarantees. A quorum of 3: VIOLATED. "+
+	require.Equal(t, "Violated: 1 violation of the library's guarantees. "+
+		`The first breaks "no two holders at one time". A quorum of 3: VIOLATED. `+
 		"(1234 leases, 2 faults, 30.1s, seed 42, ended early: interrupted)", r.Summary())
 }
 

@@ -141,7 +141,7 @@ func (v *verifier) excuseDelays(delays []Delay) {
 const (
 	whereTheTokenIs = "take the token from the context that Do, Once or Lead passes to the work: " +
 		"distlock.FromContext gives the token 0 for the outer context"
-	useTheFence = "make the write check the fencing token, and return an error if the data has seen a larger one, " +
+	useTheFence = "make that write check the fencing token, and return an error if the data has seen a larger one, " +
 		"as docs/fencing.md shows"
 )
 
@@ -149,7 +149,7 @@ const (
 func (v *verifier) brokenFences() []string {
 	if w := v.writes; v.seed != "" && w.count > 0 && w.accepted == 0 {
 		return []string{fmt.Sprintf("no write succeeded: the last of %d, by %q, failed with: %s"+
-			"\n  if the fence has refused it for the token 0, %s",
+			"\n  fix, if the fence has refused the token 0: %s",
 			w.count, w.lastFailure.Client, describeError(w.lastFailure.Err), v.tokenRemedy(w.lastFailure))}
 	}
 	found := v.writes.staleAccepted
@@ -160,10 +160,11 @@ func (v *verifier) brokenFences() []string {
 	text := fmt.Sprintf("the data of %q has no working fence: it accepted %s", stale.Key, phrase.Plural(len(found), "stale write"))
 	text += fmt.Sprintf("\n  %q wrote at %v, under a lease with the fencing token %d", newer.Client, phrase.Time(newer.At), newer.Lease.Fencing)
 	text += fmt.Sprintf("\n  %q wrote at %v, under an earlier lease with the token %d", stale.Client, phrase.Time(stale.At), stale.Lease.Fencing)
+	text += fmt.Sprintf("\n  that was write %d under its lease", stale.Step)
 	if stale.HeldSince > 0 {
-		text += fmt.Sprintf("; the test had held that write back since %v, as a pause would", phrase.Time(stale.HeldSince))
+		text += fmt.Sprintf(", and the test had held it back since %v, as a pause would", phrase.Time(stale.HeldSince))
 	}
-	return []string{text + "\n  fix: " + useTheFence + "\n  if it does so already, " + v.tokenRemedy(stale)}
+	return []string{text + "\n  fix: " + useTheFence + "\n  if the write has that check, its token may have been 0: " + v.tokenRemedy(stale)}
 }
 
 // tokenRemedy says why the fencing token of w may have been 0.
@@ -187,8 +188,9 @@ func (v *verifier) describeFencing() string {
 	case w.staleRefused > 0:
 		text := fmt.Sprintf("the data refused %s, the last with: %s", phrase.Plural(w.staleRefused, "stale write"), describeError(w.lastRefusal))
 		if untried := w.untriedSteps(); untried != "" && w.Steps < MaxSteps {
-			return fmt.Sprintf("fencing was tested in part: %s; of the %d writes under a lease, a longer run would also try number %s",
-				text, w.Steps, untried)
+			return fmt.Sprintf("fencing was tested only in part: the work makes %d writes, and no stale one was tried in place %s. "+
+				"Give the workers something to do until the test ends, such as unpaid payments, or run it longer. So far, %s",
+				w.Steps, untried, text)
 		}
 		return "fencing works: " + text
 	case w.count == 0:

@@ -136,7 +136,7 @@ func (s *stage) checkKeys(broken string, h *distlock.Handle, grace time.Duration
 		}
 	}
 	if lasting < s.quorum {
-		s.violated(broken, "the key %q does not last as long as its lease on %d of %v", h.Key(), s.n-lasting, s.everyNode())
+		s.violated(broken, "the key %q does not last as long as its lease on %d of %s", h.Key(), s.n-lasting, phrase.Plural(s.n, "node"))
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // be in its pause.
 const (
 	rollingStep  = 300 * time.Millisecond // how long a node is down, and how long all are up afterwards
-	rollingCalls = 20 * time.Millisecond  // between two calls of a caller
+	rollingCalls = 50 * time.Millisecond  // between the starts of two calls of a caller
 )
 
 // rollingRestart restarts one node after the other with its data, as an upgrade does. A holder must keep its lock,
@@ -68,26 +68,30 @@ type callCount struct {
 	slowest     time.Duration
 }
 
-// countCalls lets each caller take and release free locks until stop is called.
+// countCalls lets each caller take and release free locks until stop is called. A call that waits holds up no other,
+// or few calls would meet the bad moments.
 func (s *stage) countCalls(callers []*actor) (stop func() callCount) {
 	var mu sync.Mutex
 	var count callCount
 	var calling sync.WaitGroup
 	running, cancel := context.WithCancel(s.ctx)
-	for _, a := range callers {
-		calling.Go(func() {
-			for i := 0; wait.For(running, rollingCalls); i++ {
-				began := time.Now()
-				err := a.Do(s.ctx, fmt.Sprint(a.name, ":", i), func(context.Context) error { return nil })
-				mu.Lock()
-				count.all, count.slowest = count.all+1, max(count.slowest, time.Since(began))
-				if err != nil {
-					count.failed++
-				}
-				mu.Unlock()
-			}
-		})
+	call := func(a *actor, key string) {
+		began := time.Now()
+		err := a.Do(s.ctx, key, func(context.Context) error { return nil })
+		mu.Lock()
+		defer mu.Unlock()
+		count.all, count.slowest = count.all+1, max(count.slowest, time.Since(began))
+		if err != nil {
+			count.failed++
+		}
 	}
+	calling.Go(func() {
+		for i := 0; wait.For(running, rollingCalls); i++ {
+			for _, a := range callers {
+				calling.Go(func() { call(a, fmt.Sprint(a.name, ":", i)) })
+			}
+		}
+	})
 	s.background.Go(calling.Wait) // in case the play ends before it calls stop
 	return func() callCount {
 		cancel()
