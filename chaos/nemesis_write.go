@@ -10,6 +10,9 @@ import (
 // needs to get to it.
 const laterWriteTTLs = 3
 
+// longestLeadTTLs limits that time. The successor of a leader needs as long as the leader has led.
+const longestLeadTTLs = 10
+
 // delayWrite holds back a call of [Recorder.Write], and makes its holder lose the lease. It lets the write go
 // once a later holder has written. It does nothing for a program that has not called Write yet.
 func (n *Nemesis) delayWrite(ctx context.Context, w World, r *Recorder, ttl time.Duration) error {
@@ -26,7 +29,7 @@ func (n *Nemesis) delayWrite(ctx context.Context, w World, r *Recorder, ttl time
 		return nil
 	}
 	defer close(held.released)
-	patience := laterWriteTTLs*ttl + min(r.Now()-held.Lease.At, laterWriteTTLs*ttl+lead)
+	patience := laterWriteTTLs*ttl + min(r.Now()-held.Lease.At, longestLeadTTLs*ttl)
 	// The library goes on renewing the lease of a write that waits. Only a fault can end that lease.
 	if err := n.Run(ctx, []Planned{{For: ttl, Fault: cutOffHolder(w, held.Lease.Token)}}, w, r); err != nil {
 		return err

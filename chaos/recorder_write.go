@@ -23,7 +23,7 @@ import (
 // data has no working fence. The overlap that the delay has caused is not held against the program.
 // Neither is that of a write which is usually quick, but stalls in the database while ctx ends.
 //
-// If the work has several writes, give each its own call. The nemesis takes the first eight in turn, and lets
+// If the work has several writes, give each its own call. The nemesis takes them in turn, and lets
 // the second write of a lease go when a later holder has made its second. So all holders of a key must write to
 // the same rows in the same order.
 //

@@ -238,7 +238,13 @@ func TestEachRowOfATransferMayHaveItsOwnFence(t *testing.T) {
 }
 
 func TestACheckOfTheContextOrOfTheLeaseIsNoFence(t *testing.T) {
-	for _, check := range []func(context.Context) error{context.Cause, acceptAll} {
+	flattened := func(ctx context.Context) error {
+		if ctx.Err() != nil {
+			return errors.New("update: " + ctx.Err().Error())
+		}
+		return nil
+	}
+	for _, check := range []func(context.Context) error{context.Cause, acceptAll, flattened} {
 		spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) error {
 			return w.write(func(context.Context) error { return check(w.held) })
 		})
@@ -246,11 +252,11 @@ func TestACheckOfTheContextOrOfTheLeaseIsNoFence(t *testing.T) {
 	}
 }
 
-func TestTheLastOfManyWritesIsTriedFirstAndTheLogNamesTheUntriedOnes(t *testing.T) {
+func TestTheLastOfManyWritesIsTriedFirstAndTheLogNamesThoseThatWere(t *testing.T) {
 	turn := func(last func(worker) func(context.Context) error) func(worker) error {
 		var data row
 		return func(w worker) (err error) {
-			for range 6 {
+			for range 9 {
 				err = errors.Join(err, w.write(data.claim(w.token())))
 			}
 			return errors.Join(err, w.write(last(w)))
@@ -262,17 +268,56 @@ func TestTheLastOfManyWritesIsTriedFirstAndTheLogNamesTheUntriedOnes(t *testing.
 	var data row
 	spy = runWorkers(t, chaos.NemesisOptions{}, turn(func(w worker) func(context.Context) error { return data.claim(w.token()) }))
 	require.Empty(t, spy.text)
-	require.Regexp(t, `fencing was tested only in part: the work makes 7 writes, and no stale one was tried in place 1, 2`, spy.log)
+	require.Regexp(t, `fencing was tested only in part: the work makes up to 10 writes under a lease, and only these were tried: (\d+, )*10\.`, spy.log)
 }
 
-func TestTheWritesOfALeaderAreHeldBack(t *testing.T) {
+func TestEachWriteInTheLoopOfALeaderIsHeldBack(t *testing.T) {
 	for _, every := range []time.Duration{10 * ms, 300 * ms, second} {
+		var fenced row
 		spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) (err error) {
 			for err == nil {
-				err = errors.Join(w.work(w.held, every), w.write(acceptAll))
+				err = errors.Join(w.work(w.held, every), w.write(fenced.claim(w.token())), w.write(acceptAll))
 			}
 			return err
 		})
 		require.Contains(t, spy.text, "has no working fence", every)
 	}
+}
+
+func TestEachOfManyRowsMayHaveItsOwnFence(t *testing.T) {
+	var rows [12]row
+	spy := runWorkers(t, chaos.NemesisOptions{}, func(w worker) (err error) {
+		for i := 0; i < len(rows) && err == nil; i++ {
+			err = errors.Join(w.work(w.held, 20*ms), w.write(rows[i].claim(w.token())))
+		}
+		return err
+	})
+	require.Empty(t, spy.text)
+	require.Contains(t, spy.log, "fencing was tested only in part")
+}
+
+func TestTheWriteToTheSecondKeyOfAGroupIsTriedToo(t *testing.T) {
+	onStage(t, func(t *testing.T, s *stage) {
+		s.cfg.TTL = second
+		stop := chaos.StartNemesis(quietTest{t}, memoryWorld{passiveNode{name: "memory"}, &s.server}, s.Recorder, chaos.NemesisOptions{Seed: 1})
+		outer, cancel := context.WithTimeout(t.Context(), 20*second)
+		defer cancel()
+		var fenced row
+		var workers sync.WaitGroup
+		for _, name := range []string{"a", "b"} {
+			locker := s.locker(name)
+			workers.Go(func() {
+				for wait.For(outer, 10*ms) {
+					_ = locker.DoAll(outer, []string{"j", "k"}, func(held context.Context, g *distlock.Group) error {
+						defer s.Section(name, "j")()
+						token := g.Handle("j").FencingToken()
+						return errors.Join(s.Write(held, name, "j", fenced.claim(token)), s.Write(held, name, "k", acceptAll))
+					})
+				}
+			})
+		}
+		workers.Wait()
+		stop()
+		require.Contains(t, failureOf(t, chaos.Verify, s.Recorder), `the data of "k" has no working fence`)
+	})
 }

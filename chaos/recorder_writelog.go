@@ -15,7 +15,7 @@ type writeLog struct {
 	mu      sync.Mutex
 	leases  map[string]check.Grant // by owner token
 	latest  map[[2]string]string   // the owner token of the latest lease, by key and client, or by key and ""
-	begun   map[string]int         // the number of writes so far, by owner token
+	series  map[string]series      // by the owner token of the handle in their context, or else of their lease
 	newest  map[slot]check.Write   // the successful write of the latest holder
 	written chan struct{}          // closed when newest changes; nil if nobody waits for that
 	lead    time.Duration          // the shortest time from a grant to a write
@@ -24,6 +24,7 @@ type writeLog struct {
 	// Work often has several writes, each with a check of its own. The trials take these steps in turn.
 	trials int
 	wanted int // the step that may be held back; 0 for any
+	toSkip int // how many writes pass first if any step is wanted
 }
 
 // A slot stands for the data of a write. Two steps may write to different rows, each with its own fence, so
@@ -41,7 +42,7 @@ func (l *writeLog) noteLease(client string, e distlock.Event, now time.Duration)
 	defer l.mu.Unlock()
 	if l.leases == nil {
 		l.leases, l.latest = make(map[string]check.Grant), make(map[[2]string]string)
-		l.begun, l.newest = make(map[string]int), make(map[slot]check.Write)
+		l.series, l.newest = make(map[string]series), make(map[slot]check.Write)
 	}
 	if _, isKnown := l.leases[e.Token]; !isKnown && !e.Shared {
 		l.leases[e.Token] = check.Grant{Token: e.Token, Fencing: e.FencingToken, Permit: e.Permit, Order: len(l.leases) + 1, At: now}
@@ -67,10 +68,31 @@ func (l *writeLog) begin(client, key string, h *distlock.Handle, now time.Durati
 	if lead := now - w.Lease.At; l.sum.Steps == 0 || lead < l.lead {
 		l.lead = lead
 	}
-	l.begun[token]++
-	w.Step = min(l.begun[token], check.MaxSteps)
+	w.Step = l.countStep(cmp.Or(h.Token(), token), w.Lease)
 	l.sum.Steps = max(l.sum.Steps, w.Step)
-	return w, l.wanted == 0 || w.Step == l.wanted
+	if l.wanted == 0 {
+		l.toSkip--
+		return w, l.toSkip < 0
+	}
+	return w, w.Step == l.wanted
+}
+
+// A series is the writes that a worker makes under one lease, or under the leases of one group.
+type series struct {
+	writes int
+	leases int // how many had been recorded at its first write
+}
+
+// countStep returns the number of a write in its series. A lease that is newer than the series begins another one, as when
+// a leader locks one order after the other.
+func (l *writeLog) countStep(token string, lease check.Grant) int {
+	t := l.series[token]
+	if lease.Order > t.leases {
+		t = series{leases: len(l.leases)}
+	}
+	t.writes++
+	l.series[token] = t
+	return t.writes
 }
 
 // nextTrial chooses the step to hold back: first the last one, which is usually the write that matters, and then the
@@ -86,11 +108,13 @@ func (l *writeLog) nextTrial() (lead time.Duration, ok bool) {
 	return l.lead, true
 }
 
-// wantAnyStep lets the current trial hold back any write.
+// wantAnyStep lets the current trial hold back a write with any step. The next write of a loop is nearly always the
+// first one after its sleep, so the trials take the first, the second and the third in turn.
 func (l *writeLog) wantAnyStep() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.wanted = 0
+	const longestLoop = 3
+	l.wanted, l.toSkip = 0, (l.trials-1)%longestLoop
 }
 
 // newestOf returns the write of the latest holder that has written to the data of w.
@@ -128,5 +152,5 @@ func (l *writeLog) end(w, before check.Write) {
 func (l *writeLog) summary() check.Writes {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.sum // Its slice only grows.
+	return l.sum // Its slices only grow.
 }

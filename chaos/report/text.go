@@ -127,11 +127,11 @@ func (h headline) lines() []string {
 	if h.Survived != "" {
 		lines = append(lines, wording.Fill("Survived: ", "  ", h.Survived+".")...)
 	}
-	if h.Heading != "" {
-		lines = append(lines, h.Heading)
-	}
 	for _, a := range h.Answers {
 		for _, x := range a.statements() {
+			if x.Fix != "" && !slices.Contains(lines, h.Heading) { // A verdict without a risk may stand before it.
+				lines = append(lines, h.Heading)
+			}
 			lines = append(lines, wording.Fill("", "  ", x.Harm)...)
 			if x.Fix != "" {
 				lines = append(lines, wrap("  fix: ", x.Fix)...)

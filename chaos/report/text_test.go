@@ -59,8 +59,8 @@ Seed 42. To repeat: distlock chaos --seed 42
 
 Passed: No bug was found in 2 random faults, with the default Config except for
   TTL 800ms, RestartGuard 1s.
-What remains, and what to do about it:
 A quorum of 3: safe for locks with RestartGuard, not for Once
+What remains, and what to do about it:
 A quorum of 3: a restart without data can repeat a job of Once
   fix: turn on AOF persistence on each master
 For AOF, set appendonly to yes and appendfsync to always with CONFIG SET, and

@@ -39,16 +39,13 @@ func (g Grant) Follows(other Grant) bool {
 type Write struct {
 	Client, Key string
 	Lease       Grant
-	Step        int           // 1 for the first write under its lease, and at most MaxSteps; 0 without a lease
+	Step        int           // 1 for the first write under its lease, or under the leases of its group; 0 without a lease
 	HasHandle   bool          // distlock.FromContext found a handle in its context
 	HeldSince   time.Duration // 0 if it was not held back
 	At          time.Duration // when it returned
 	Took        time.Duration // without the time for which it was held back
 	Err         error
 }
-
-// MaxSteps limits the writes of a lease that count as different ones. A leader repeats the same few for ever.
-const MaxSteps = 8
 
 // A staleWrite was made after a later holder had written.
 type staleWrite struct{ stale, newer Write }
@@ -58,24 +55,26 @@ type Writes struct {
 	Steps int // the largest Step so far
 
 	count, accepted int
-	steps           [MaxSteps + 1]stepSum
+	durations       [timedSteps]durationSum // by Step; the last has all further ones
 	lastFailure     Write
 	staleAccepted   []staleWrite
-	staleRefused    int
+	refusedSteps    []int // of each stale write that the data has refused
 	lastRefusal     error
 	lastAbort       error // of a stale write that was held back, and then did not reach the data
 }
 
-// A stepSum sums up the writes with one Step.
-type stepSum struct {
-	count      int
-	took       time.Duration
-	wasRefused bool // a stale one
+const timedSteps = 8
+
+type durationSum struct {
+	count int
+	took  time.Duration
 }
+
+func (all *Writes) durationOf(step int) *durationSum { return &all.durations[min(step, timedSteps-1)] }
 
 // Add counts w. newest is the write of the latest holder that had made the same step when w was made.
 func (all *Writes) Add(w, newest Write) {
-	step := &all.steps[w.Step]
+	step := all.durationOf(w.Step)
 	all.count, step.count, step.took = all.count+1, step.count+1, step.took+w.Took
 	if w.Err == nil {
 		all.accepted++
@@ -90,7 +89,7 @@ func (all *Writes) Add(w, newest Write) {
 	case isAbort(w.Err):
 		all.lastAbort = w.Err
 	default:
-		all.staleRefused, all.lastRefusal, step.wasRefused = all.staleRefused+1, w.Err, true
+		all.refusedSteps, all.lastRefusal = append(all.refusedSteps, w.Step), w.Err
 	}
 }
 
@@ -98,7 +97,9 @@ func (all *Writes) Add(w, newest Write) {
 // is no fence, because a pause can follow that check.
 func isAbort(err error) bool {
 	_, isOfNetwork := errors.AsType[net.Error](err) // also context.DeadlineExceeded
-	return isOfNetwork || errors.Is(err, context.Canceled) || errors.Is(err, distlock.ErrLost) || errors.Is(err, sql.ErrTxDone)
+	return isOfNetwork || slices.ContainsFunc([]error{context.Canceled, distlock.ErrLost, sql.ErrTxDone}, func(cause error) bool {
+		return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error()) // Many programs wrap with %v.
+	})
 }
 
 // A Delay is a time in which a client waited for a write.
@@ -120,7 +121,7 @@ type Delay struct {
 // the work itself, which has to stop.
 func (v *verifier) excuseDelays(delays []Delay) {
 	for _, d := range delays {
-		step := v.writes.steps[d.StalledStep]
+		step := v.writes.durationOf(d.StalledStep)
 		if d.StalledStep > 0 && step.took >= time.Duration(step.count)*v.firstTTL/4 {
 			continue
 		}
@@ -181,18 +182,19 @@ func (v *verifier) tokenRemedy(w Write) string {
 // describeFencing says in one sentence what a test that has passed shows about fencing.
 func (v *verifier) describeFencing() string {
 	const untested = "fencing was not tested, because "
-	switch w := v.writes; {
-	case w.lastAbort != nil && w.untriedSteps() != "":
+	w := v.writes
+	tried := slices.Compact(slices.Sorted(slices.Values(w.refusedSteps)))
+	switch {
+	case w.lastAbort != nil && len(tried) < w.Steps:
 		return untested + "a stale write failed before it reached the data, with: " + describeError(w.lastAbort) +
 			"; let it use only the context that Write passes to it, and make the data check the token"
-	case w.staleRefused > 0:
-		text := fmt.Sprintf("the data refused %s, the last with: %s", phrase.Plural(w.staleRefused, "stale write"), describeError(w.lastRefusal))
-		if untried := w.untriedSteps(); untried != "" && w.Steps < MaxSteps {
-			return fmt.Sprintf("fencing was tested only in part: the work makes %d writes, and no stale one was tried in place %s. "+
-				"Give the workers something to do until the test ends, such as unpaid payments, or run it longer. So far, %s",
-				w.Steps, untried, text)
+	case len(tried) > 0:
+		text := fmt.Sprintf("the data refused %s, the last with: %s", phrase.Plural(len(w.refusedSteps), "stale write"), describeError(w.lastRefusal))
+		if len(tried) == w.Steps {
+			return "fencing works: " + text
 		}
-		return "fencing works: " + text
+		return fmt.Sprintf("fencing was tested only in part: the work makes up to %d writes under a lease, and only these were tried: %s. "+
+			"For the others, run the test longer, with work for all workers until it ends. So far, %s", w.Steps, listNumbers(tried), text)
 	case w.count == 0:
 		return untested + "the program never called Recorder.Write"
 	case w.Steps == 0:
@@ -203,15 +205,12 @@ func (v *verifier) describeFencing() string {
 	return untested + "no later holder wrote while a write was held back: run several workers on one key for twenty TTLs"
 }
 
-// untriedSteps lists the steps of which the data has refused no stale write.
-func (all *Writes) untriedSteps() string {
-	var numbers []string
-	for i := 1; i <= all.Steps; i++ {
-		if !all.steps[i].wasRefused {
-			numbers = append(numbers, strconv.Itoa(i))
-		}
+func listNumbers(numbers []int) string {
+	var words []string
+	for _, n := range numbers {
+		words = append(words, strconv.Itoa(n))
 	}
-	return strings.Join(numbers, ", ")
+	return phrase.Truncate(strings.Join(words, ", "), textWidth/2)
 }
 
 func describeError(err error) string {
