@@ -35,7 +35,7 @@ func TestAnInterruptedSimulationWritesAReport(t *testing.T) {
 	}
 	s.signal(syscall.SIGINT)
 	stdout, _ := s.endsWith(0)
-	require.Contains(t, strings.Join(stdout, "\n"), "No violation found")
+	require.Contains(t, strings.Join(stdout, "\n"), "Passed: No bug was found")
 	report := readReport(t, dir)
 	require.NotEmpty(t, report.Stopped)
 	require.Positive(t, report.Seeds)

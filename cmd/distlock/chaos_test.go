@@ -84,9 +84,9 @@ func TestChaosRunsOnEmbeddedNodesAndWritesItsReport(t *testing.T) {
 	require.Positive(t, result.Counts["faults"])
 	html, err := os.ReadFile(filepath.Join(dir, "distlock-chaos.html"))
 	require.NoError(t, err)
-	// A busy machine has too few leases for Safe.
-	require.Contains(t, strings.ToLower(stdout), "\n"+string(result.Conclusion())+": ")
-	require.Contains(t, strings.ToLower(string(html)), "<h1>"+string(result.Conclusion())+"</h1>")
+	title := map[int]string{0: "Passed", chaoscmd.ExitNoRun: "Inconclusive"}[code] // A busy machine has too few leases.
+	require.Contains(t, stdout, "\n"+title+": ")
+	require.Contains(t, string(html), "<h1>"+title+"</h1>")
 }
 
 func TestAScenarioAloneNamesTheMissingSetting(t *testing.T) {
@@ -165,7 +165,7 @@ func TestSimulatedSeedsAreDividedAmongProcesses(t *testing.T) {
 		require.Zero(t, code, "%s%s", stdout, stderr)
 		require.Regexp(t, `, in (1 process|3 processes)\n`, stdout)
 		require.Contains(t, stdout, "12 of 12 seeds")
-		require.Contains(t, stdout, "No violation found")
+		require.Contains(t, stdout, "Passed: No bug was found")
 		require.Contains(t, stdout, "distlock chaos --simulate --seed 1 --seeds 12")
 		require.Empty(t, stderr)
 		result := readReport(t, dir)
