@@ -52,6 +52,7 @@ var answerRemedies = []rule{
 	{readOnlyText, codeRemedies["READONLY"]},
 	{"WAIT cannot be used with", codeRemedies["READONLY"]},
 	{"cluster support disabled", say("the server belongs to no Cluster: %s", wording.UseNode)},
+	{"Protocol error: unauthenticated", codeRemedies["NOAUTH"]}, // the answer to a long command without a login
 	{"no password is set", say("the server has no password: %s", wording.OmitPassword)},
 	{"invalid password", say("%s", wording.CheckPassword)},
 	{"Invalid password", say("%s", wording.CheckPassword)},

@@ -86,7 +86,11 @@ func permissionSetups(t *testing.T) map[string]wrongSetup {
 			cause: "WRONGPASS", remedy: "check Username and Password",
 			options: redis.Options{Addr: locked.Addr(), Password: "wrong"},
 		},
-		"no password":  {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
+		"no password": {cause: "NOAUTH", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()}},
+		"no password, and a command of more than ten words": {
+			cause: "unauthenticated", remedy: "set Username and Password", options: redis.Options{Addr: locked.Addr()},
+			cfg: distlock.Config{RestartGuard: time.Minute},
+		},
 		"no such user": {cause: "WRONGPASS", remedy: "ACL LIST", options: as("nobody")},
 		"a command is missing": {
 			cause: "command", remedy: "ACL SETUSER no-command +evalsha +eval +get", options: as("no-command"),
