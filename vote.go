@@ -8,6 +8,7 @@ import (
 
 	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/health"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/owner"
 	"github.com/lilith/distlock/internal/retry"
 )
@@ -73,11 +74,8 @@ func showsEviction(v Vote) bool { return errors.Is(v.Warning, health.ErrEvicts) 
 
 // voteOf returns v as users see it.
 func voteOf(v backend.Vote) Vote {
-	outcomes := [...]Outcome{
-		backend.Unreachable: Unreachable, backend.Granted: Granted, backend.Refused: Refused, backend.Abstained: Abstained,
-	}
 	return Vote{
-		Node: v.Node, Server: v.Server, Outcome: outcomes[v.Outcome], Latency: v.Latency,
+		Node: v.Node, Server: v.Server, Outcome: Outcome(v.Outcome), Latency: v.Latency,
 		Owner: v.Owner, Remaining: v.Remaining, Err: v.Err, Warning: v.Warning,
 	}
 }
@@ -142,14 +140,11 @@ func sentinelOf(ctx context.Context, d backend.Decision) error {
 
 // onlyContextFailed reports whether ctx has ended, and too few nodes have failed otherwise to prevent a majority.
 func onlyContextFailed(ctx context.Context, votes []backend.Vote) bool {
-	failed := 0
-	for _, v := range votes {
+	failed := majority.Count(votes, func(v backend.Vote) bool {
 		// Only the cause itself excuses a node. The timeout of a dial also matches context.DeadlineExceeded.
 		hasFailed := v.Outcome == backend.Unreachable && !errors.Is(context.Cause(ctx), v.Err)
-		if hasFailed || v.Outcome == backend.Abstained {
-			failed++
-		}
-	}
+		return hasFailed || v.Outcome == backend.Abstained
+	})
 	preventMajority := failed > 0 && 2*failed >= len(votes)
 	// Beside a node that has restarted or been promoted, a majority is too few.
 	neededAll := slices.ContainsFunc(votes, func(v backend.Vote) bool { return health.IsRecovering(v.Err) })
@@ -158,12 +153,7 @@ func onlyContextFailed(ctx context.Context, votes []backend.Vote) bool {
 
 // lackOpenClients reports whether so many clients are closed that no majority can ever answer.
 func lackOpenClients(votes []backend.Vote) bool {
-	closed := 0
-	for _, v := range votes {
-		if errors.Is(v.Err, ErrClosed) {
-			closed++
-		}
-	}
+	closed := majority.Count(votes, func(v backend.Vote) bool { return errors.Is(v.Err, ErrClosed) })
 	return closed > 0 && 2*closed >= len(votes)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/advice/wording"
+	"github.com/lilith/distlock/internal/majority"
 )
 
 // This file has the parts of the texts of errors and votes.
@@ -92,12 +93,7 @@ func rounded(remaining time.Duration) time.Duration {
 // majorityOwner returns the owner that a majority of the votes names, and the rest of its lease.
 func majorityOwner(votes []Vote) (string, time.Duration) {
 	for _, candidate := range votes {
-		count := 0
-		for _, v := range votes {
-			if v.Outcome == Refused && v.Owner == candidate.Owner {
-				count++
-			}
-		}
+		count := majority.Count(votes, func(v Vote) bool { return v.Outcome == Refused && v.Owner == candidate.Owner })
 		if count > len(votes)/2 {
 			return candidate.Owner, remaining(votes, candidate.Owner)
 		}

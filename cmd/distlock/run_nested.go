@@ -74,7 +74,7 @@ func (j *job) isNested(ctx context.Context) bool {
 		for _, a := range connect.AskAll(ctx, j.conn.Clients, call) {
 			switch {
 			case a.Outcome == backend.Unreachable:
-			case a.Owner == lease.token || slices.Contains(a.Readers, lease.token):
+			case a.Owner == lease.token || slices.Contains(a.Details().Readers, lease.token):
 				holding++
 			default:
 				lacking++

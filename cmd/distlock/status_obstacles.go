@@ -134,7 +134,7 @@ func obstaclesOf(
 		call := node.InspectGuard(&backend.InspectRequest{Limits: t.Limits(), Key: t.Key}, cfg)
 		marker = connect.Ask(ctx, client, call).Reply
 	}
-	hasGuard, ifGuarded := guard > 0 || marker.IsUsed, ""
+	hasGuard, ifGuarded := guard > 0 || marker.Details().IsUsed, ""
 	if guard == 0 {
 		ifGuarded = "for processes with the guard"
 	}
@@ -143,7 +143,7 @@ func obstaclesOf(
 		return o // The server's own line has the error.
 	case marker.Rejected && hasGuard:
 		o.Note = "the failover guard cannot be read: " + onOneLine(marker.Err, words)
-	case marker.LacksTime:
+	case marker.Details().LacksTime:
 		o.Note = "check has used a failover guard, whose time no process has stored yet: give --failover-guard to see whether it is over"
 	case marker.Outcome == backend.Abstained && hasGuard:
 		o.Guard = &guardReport{marker.Err.Error(), millis(marker.VotesIn), ifGuarded}

@@ -50,11 +50,11 @@ func (s *permitSurvey) add(permit int, answers []connect.Answer) {
 	remaining := make(map[string][]time.Duration) // by token
 	for i, a := range answers {
 		switch {
-		case permit >= len(a.Permits): // The server has not answered.
-		case a.Permits[permit].Free:
+		case permit >= len(a.Details().Permits): // The server has not answered.
+		case a.Details().Permits[permit].Free:
 			free++
 		default:
-			p := a.Permits[permit]
+			p := a.Details().Permits[permit]
 			tokens = append(tokens, p.Owner)
 			onServer[i] = permitReport{permit, owner.Name(p.Owner), p.Owner, millis(p.Remaining)}
 			remaining[p.Owner] = append(remaining[p.Owner], p.Remaining)

@@ -12,7 +12,7 @@ import (
 type Outcome uint8
 
 // The outcomes. The zero value is the one that confirms nothing.
-const (
+const ( // with the values of those in package distlock
 	Unreachable Outcome = iota // no answer in time, too few replicas, or an error
 	Granted                    // the node did as requested; for a read, the lock is free there
 	Refused                    // the key has another owner, or the request's token has lost it

@@ -12,6 +12,7 @@
 package clock
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -61,6 +62,9 @@ func Read() (Instant, time.Time) {
 
 // Since returns the time since t, suspended time included.
 func Since(t Instant) time.Duration { return Now().Sub(t) }
+
+// Shorter returns the shorter of two durations that are not negative. 0 stands for one that is not known.
+func Shorter(a, b time.Duration) time.Duration { return cmp.Or(min(a, b), max(a, b)) }
 
 // SimulateSuspend makes Now jump forward by d, as a suspend of the machine does. Timers do not move. It is for
 // tests.

@@ -42,7 +42,7 @@ func (e *enqueue) eval(*Node) scripts.Eval {
 	return scripts.Enqueue.Eval([]string{e.key, scripts.QueueKey(e.key)}, e.args...)
 }
 
-func (*enqueue) parse(_ *Node, answer any) Reply {
+func (*enqueue) parse(_ *Exchange, answer any) Reply {
 	switch left, is := answer.(int64); {
 	case !is:
 		return unexpected(answer)
@@ -55,7 +55,7 @@ func (*enqueue) parse(_ *Node, answer any) Reply {
 
 func (*enqueue) finish(x *Exchange, reply Reply) Reply {
 	if reply.Outcome == backend.Refused {
-		reply.storedKey = x.storedKey(0)
+		reply.details = &Details{storedKey: x.storedKey(0)}
 	}
 	return reply
 }
@@ -75,7 +75,7 @@ type queues struct{ n *Node }
 func (q queues) Enqueue(
 	ctx context.Context, req *backend.AwaitRequest, entry string, waited time.Duration, answer func(backend.Outcome, string),
 ) {
-	q.n.Start(ctx, Enqueue(req, entry, waited), func(r Reply) { answer(r.Outcome, r.storedKey) })
+	q.n.Start(ctx, Enqueue(req, entry, waited), func(r Reply) { answer(r.Outcome, r.Details().storedKey) })
 }
 
 // PassOn implements [wake.Queues].

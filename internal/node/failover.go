@@ -34,13 +34,13 @@ func failoverGuardOf(cfg distlock.Config) failoverGuard {
 // FailoverGuard returns for how long a new master grants no lock.
 func (n *Node) FailoverGuard() time.Duration { return n.failover.length }
 
-// addTo returns e with the key and the arguments of lib/failover.lua.
-func (g failoverGuard) addTo(e scripts.Eval, isTrial bool) scripts.Eval {
+// addTo returns e with the marker of lib/failover.lua, and with its arguments at the given place.
+func (g failoverGuard) addTo(e scripts.Eval, place int, isTrial bool) scripts.Eval {
 	length := millis(g.length)
 	if isTrial {
 		length = "-" + length
 	}
-	return e.WithKey(g.marker).With(length, strconv.Itoa(g.replicas))
+	return e.WithKey(g.marker).From(place, length, strconv.Itoa(g.replicas))
 }
 
 // slotIsMoving stands in for the answer of a script that cannot see both the lock and the marker.
@@ -49,12 +49,10 @@ var slotIsMoving = []any{"moving", int64(0)}
 // parse returns the reply to an answer, and true if that is an abstention.
 func (g failoverGuard) parse(answer any) (Reply, bool) {
 	fields, _ := answer.([]any)
-	state, _ := scripts.At[string](fields, 0)
 	number, hasNumber := scripts.At[int64](fields, 1)
-	applied, _ := scripts.At[int64](fields, 2)
-	length := max(g.length, time.Duration(applied)*time.Millisecond)
+	length := max(g.length, time.Duration(scripts.Number(fields, 2))*time.Millisecond)
 	reply, kind, why := Reply{Outcome: backend.Abstained}, health.ErrFailoverGuard, ""
-	switch {
+	switch state := scripts.Text(fields, 0); {
 	case length == 0 || !hasNumber:
 		return Reply{}, false
 	case state == "guarded":
@@ -63,8 +61,7 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 	case state == "idle":
 		why = fmt.Sprintf("%s; locks resume %v after the next attempt", mayLackLeases, length)
 	case state == "unlisted":
-		reply.unstartedGuard = length
-		reply.storedKey, _ = scripts.At[string](fields, 3)
+		reply.details = &Details{unstartedGuard: length, storedKey: scripts.Text(fields, 3)}
 		fallthrough
 	case state == "alone":
 		kind = health.ErrGuardLacksReplicas
@@ -89,16 +86,18 @@ func (g failoverGuard) parse(answer any) (Reply, bool) {
 
 const mayLackLeases = "this master is new, has lost data, or has not seen this key prefix before"
 
+func (r *Reply) needsGuardStarted() bool { return r.Details().unstartedGuard > 0 }
+
 // startGuard starts the guard of a master that lists no replicas, if enough of them confirm a write: see
 // start_guard.lua. Otherwise it returns reply. It never grants a lock.
 func (x *Exchange) startGuard(reply Reply) Reply {
-	if reply.unstartedGuard == 0 {
+	if !reply.needsGuardStarted() {
 		return reply
 	}
 	g := x.node.failover
 	marker := g.marker
 	if x.node.client.IsSharded() {
-		marker = reply.storedKey // See keyForReplicas.
+		marker = reply.details.storedKey // See keyForReplicas.
 	}
 	res := x.step(scripts.StartGuard.EvalOn(marker, scripts.None), x.replicas(0))
 	if id, _ := res.Value.(string); res.Err == nil {
@@ -110,19 +109,9 @@ func (x *Exchange) startGuard(reply Reply) Reply {
 	case res.Value != int64(1):
 		return reply
 	}
-	length := reply.unstartedGuard.Milliseconds()
+	length := reply.details.unstartedGuard.Milliseconds()
 	started, _ := g.parse([]any{"guarded", length, length})
 	return started
-}
-
-// cutNoMajority removes the wrapper of lib/replicas.lua. replicas is 0 if the answer has none.
-func cutNoMajority(wrapped any) (answer any, replicas int) {
-	fields, _ := wrapped.([]any)
-	if tag, _ := scripts.At[string](fields, 0); tag != "no-majority" || len(fields) != 3 {
-		return wrapped, 0
-	}
-	count, _ := scripts.At[int64](fields, 1)
-	return fields[2], int(count)
 }
 
 type inspectGuard struct {
@@ -145,7 +134,7 @@ func (i inspectGuard) eval(*Node) scripts.Eval {
 	return scripts.InspectGuard.Eval(i.keys, millis(i.length), strconv.Itoa(i.replicas))
 }
 
-func (i inspectGuard) parse(_ *Node, answer any) Reply {
+func (i inspectGuard) parse(_ *Exchange, answer any) Reply {
 	fields, _ := answer.([]any)
 	used, hasUsed := scripts.At[int64](fields, 3)
 	if !hasUsed {
@@ -155,8 +144,7 @@ func (i inspectGuard) parse(_ *Node, answer any) Reply {
 	if !abstains {
 		reply = Reply{Outcome: backend.Granted}
 	}
-	reply.IsUsed = used == 1
-	reply.LacksTime = reply.IsUsed && fields[2] == int64(0)
+	reply.details = &Details{IsUsed: used == 1, LacksTime: used == 1 && fields[2] == int64(0)}
 	return reply
 }
 

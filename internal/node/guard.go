@@ -30,14 +30,14 @@ type guard struct {
 }
 
 // args returns the acquire script's two arguments for a guard of the given length: a run_id that may
-// grant the lock, and the uptime in seconds from which any server may. Either can be scripts.None.
+// grant the lock or scripts.None, and the uptime in seconds from which any server may or scripts.Never.
 func (g *guard) args(length time.Duration) (known, uptime string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != "" && time.Since(g.since) >= length {
 		g.trusted = max(g.trusted, length)
 	}
-	known, uptime = scripts.None, scripts.None
+	known, uptime = scripts.None, scripts.Never
 	if g.trusted >= length {
 		known = g.run
 	} else if g.run == "" || g.first {
@@ -55,16 +55,7 @@ func uptimeFor(length time.Duration) int64 {
 // check records the run_id in answer, which is the grant or the abstention r of an acquire script. If the
 // guard is not over for that run_id, it makes r an abstention that says when the node votes again.
 func (g *guard) check(r *Reply, answer []any, length time.Duration) {
-	runIndex := 1 // where the run_id stands
-	switch r.Outcome {
-	case backend.Granted:
-		runIndex = 2
-	case backend.Abstained:
-	default:
-		return // a refusal counts whatever the node has forgotten
-	}
-	run, _ := scripts.At[string](answer, runIndex)
-	uptime, _ := scripts.At[int64](answer, runIndex+1)
+	run, uptime := scripts.Text(answer, 2), scripts.Number(answer, 3)
 	granted := r.Outcome == backend.Granted
 
 	g.mu.Lock()

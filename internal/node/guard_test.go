@@ -78,7 +78,7 @@ func TestANewRunIsTrustedByTheClientsClockAlone(t *testing.T) {
 			clock.SimulateSuspend(2 * time.Hour) // the client did not watch the server meanwhile
 		}
 		require.Equal(t, scripts.None, known.Load())
-		require.Equal(t, scripts.None, uptime.Load(), "no uptime is evidence")
+		require.Equal(t, scripts.Never, uptime.Load(), "no uptime is evidence")
 		eventually(t, func() bool {
 			return n.Do(background, node.Acquire(guarded("mine", 50*time.Millisecond))).Outcome == backend.Granted
 		})

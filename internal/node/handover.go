@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/health"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -20,10 +21,9 @@ func HandOver(req *backend.ReleaseRequest, next *backend.AcquireRequest) *Call {
 	return &Call{
 		op: &handOver{newRelease(req), a},
 		// The release keeps its own timeout, however short the successor's is.
-		limits:     limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
-		sets:       a,
-		epochCheck: a.epochCheck,
-		heldFor:    heldFor(req.HeldSince),
+		limits:  limits{timeout: max(req.NodeTimeout, next.NodeTimeout)},
+		sets:    a,
+		heldFor: heldFor(req.HeldSince),
 	}
 }
 
@@ -34,18 +34,18 @@ func (h *handOver) eval(n *Node) scripts.Eval {
 	return scripts.HandOver.Eval(keys, slices.Concat(release.Args(), []string{h.release.bury(n)}, acquire.Args())...)
 }
 
-func (h *handOver) parse(n *Node, answer any) Reply {
+func (h *handOver) parse(x *Exchange, answer any) Reply {
 	halves, _ := answer.([]any)
 	if len(halves) != 2 {
 		return unexpected(answer)
 	}
 	var reply Reply
 	if err, failed := halves[1].(error); failed {
-		reply = n.failed(err, h.acquire.key)
+		reply = x.node.failed(err, h.acquire.key)
 	} else {
-		reply = h.acquire.parse(n, halves[1])
+		reply = h.acquire.parse(x, halves[1])
 	}
-	reply.Released = new(h.release.parse(n, halves[0]))
+	reply.Released = new(h.release.parse(x, halves[0]))
 	return reply
 }
 
@@ -55,12 +55,25 @@ func (h *handOver) split(x *Exchange, _ scripts.Eval) (any, error) {
 	return []any{released, errors.New("not acquired: the Cluster moves the slot")}, err
 }
 
+func (*handOver) needsMore(_ *Node, reply Reply) bool {
+	return reply.dependsOnMarker() || reply.isDistrustedGrant()
+}
+
+func (h *handOver) follow(x *Exchange, first Reply) Reply {
+	reply := x.withhold(h.acquire.key, x.resolveMarker(h.acquire.epochCheck, first, nil))
+	reply.Released = first.Released // The release has been done, whatever has followed it.
+	return reply
+}
+
 func (h *handOver) finish(x *Exchange, reply Reply) Reply {
 	released := Reply{Err: reply.Err, Rejected: reply.Rejected} // if there is one error for both
 	if reply.Released != nil {
 		released = *reply.Released
 	}
 	released.Resent, released.Latency, released.server = reply.Resent, reply.Latency, reply.server
+	if released.Outcome == backend.Refused && errors.Is(reply.warning, health.ErrEvicts) { // The release has found that out.
+		released.warning, reply.warning = reply.warning, nil
+	}
 	reply.Released = new(h.release.finish(x, released))
 	return reply
 }

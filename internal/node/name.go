@@ -24,7 +24,7 @@ func (n *Node) ServerOf(key string) string {
 
 // serverName returns how messages name the server that a key leads to. server may be nil.
 func (n *Node) serverName(server transport.Server) string {
-	if n.client.RenamesKeys.Load() {
+	if n.client.RenamesKeys() {
 		server = nil // The client routes by another key.
 	}
 	name := n.client.ServerName(server)
@@ -44,11 +44,4 @@ func (x *Exchange) serverName() string {
 		return x.node.serverName(server)
 	}
 	return x.node.ServerOf(step.Key())
-}
-
-// noteRenamedKey finds out from the first step's result whether a hook of the client renames keys.
-func (x *Exchange) noteRenamedKey() {
-	if x.node.client.IsSharded() && x.call.direct == nil && len(x.words) > 0 && x.words[0] != any(x.first.Key()) {
-		x.node.client.RenamesKeys.Store(true)
-	}
 }

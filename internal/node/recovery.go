@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,8 +53,8 @@ func (r *Reply) dependsOnMarker() bool {
 
 // leaveMarker writes the marker of e in the background, if other processes may need it and this one has
 // not. It is for the answer to an acquisition, because the watch does the same for leases.
-func (x *Exchange) leaveMarker(e *recovery.Epoch) {
-	if m, c := x.node.monitor, x.call.epochCheck; m.ClaimMarker(c.Key, e) {
+func (x *Exchange) leaveMarker(c monitor.EpochCheck, e *recovery.Epoch) {
+	if m := x.node.monitor; m.ClaimMarker(c.Key, e) {
 		run := m.PoolRunner(x.node.sender.ValuesOf(x.ctx)) // The caller may reuse its context once the call has returned.
 		x.node.sender.Go(func() { _, _ = m.ResolveMarker(c, e, run) })
 	}
@@ -63,27 +62,26 @@ func (x *Exchange) leaveMarker(e *recovery.Epoch) {
 
 // resolveMarker is the further step after a reply from an epoch whose marker has not been read. Until then
 // it is not known whether another process has begun the pause long ago. If the marker shows that the pause
-// is over, resolveMarker repeats an acquisition at once. That is the usual case for a new process.
-func (x *Exchange) resolveMarker(reply Reply) Reply {
-	resolved, err := x.node.monitor.ResolveMarker(x.call.epochCheck, reply.Epoch, x.run)
-	a, isAcquire := x.call.op.(*acquire)
-	released := reply.Released // The release of a hand-over has been done, whatever follows here.
+// is over, resolveMarker repeats the acquisition a at once, unless a is nil. That is the usual case for a new process.
+func (x *Exchange) resolveMarker(c monitor.EpochCheck, reply Reply, a *acquire) Reply {
+	if !reply.dependsOnMarker() {
+		return reply
+	}
+	resolved, err := x.node.monitor.ResolveMarker(c, reply.Epoch, x.run)
 	switch {
 	case !reply.IsPaused: // The reply stands, even if the marker could not be read.
 		reply.Epoch = cmp.Or(resolved, reply.Epoch)
+		return reply
 	case err != nil && reply.Epoch.NeedsMarker():
-		reply = x.failed(err)
+		return x.failed(err)
 	case err != nil: // The pause after a restart also ends without its marker.
-		reply = paused(reply.Epoch)
-	case isAcquire && !clock.Now().Before(resolved.PauseEnd):
+		return paused(reply.Epoch)
+	case a != nil && !clock.Now().Before(resolved.PauseEnd):
 		again := *a
-		again.epochCheck = a.epochCheck.WithReport()
-		reply = x.do(&again)
-	default:
-		reply = paused(resolved)
+		again.epochCheck = c.WithReport()
+		return x.do(&again)
 	}
-	reply.Released = released
-	return reply
+	return paused(resolved)
 }
 
 // outwait makes the first step of x refuse the lock if the server has lost the key of the holder that the caller
@@ -92,12 +90,12 @@ func (a *acquire) outwait(x *Exchange) {
 	if a.seen == nil || x.node.monitor.IsMiniredis(a.key) {
 		return
 	}
-	keys, args, counter := x.first.Keys(), x.first.Args(), a.seen.CounterOf(x.node.index)
+	e, counter := x.first.As(scripts.Outwait), a.seen.CounterOf(x.node.index)
 	if !x.contends {
-		keys, args = append(keys, scripts.QueueKey(a.key)), append(args, slices.Repeat([]string{scripts.None}, 5)...)
+		e = e.WithKey(scripts.QueueKey(a.key))
 	}
-	x.first.Eval = scripts.Outwait.Eval(append(keys, scripts.TombstoneKey(a.key, a.seen.Token)),
-		append(args, a.seen.Token, strconv.FormatInt(counter.Value, 10), strconv.FormatInt(counter.Expiry, 10))...)
+	x.first.Eval = e.WithKey(scripts.TombstoneKey(a.key, a.seen.Token)).
+		From(scripts.OutwaitArgs, a.seen.Token, strconv.FormatInt(counter.Value, 10), strconv.FormatInt(counter.Expiry, 10))
 }
 
 // vanished returns the reply of a node that has lost the key of a.seen. The caller must poll, because the
@@ -117,20 +115,22 @@ func (a *acquire) isRejectedForCheck(reply Reply) bool {
 	return reply.Rejected && a.epochCheck.IsOn() && strings.Contains(reply.Err.Error(), noWriteAfterRead)
 }
 
-// isDoubtedGrant reports whether r is a grant of a master that shows signs of having been replaced.
-// Before such a grant is withheld, the master's client list gets a chance to clear it.
-func (r *Reply) isDoubtedGrant() bool {
-	return r.trust == recovery.Doubted && r.Outcome == backend.Granted
+// isDistrustedGrant reports whether r is a grant of a master that has been replaced, or shows signs of that.
+func (r *Reply) isDistrustedGrant() bool {
+	return r.trust != recovery.Trusted && r.Outcome == backend.Granted
 }
 
-// withhold turns a grant into an abstention if its master is doubted or replaced, because a successor may
-// grant the same lock. It returns any other reply as it is.
+// withhold turns a grant of key into an abstention if its master is doubted or replaced, because a successor may
+// grant the same lock. It returns any other reply as it is. The client list of a doubted master gets a chance to clear it.
 //
 // The abstention looks like a short pause, so the caller asks again after half a second. By then the
 // master may be trusted again, or the client may have moved to the successor. The key has been set, so
 // the reply has MaySet, which makes the Store undo the grant.
-func withhold(reply Reply) Reply {
-	if reply.trust == recovery.Trusted || reply.Outcome != backend.Granted {
+func (x *Exchange) withhold(key string, reply Reply) Reply {
+	if reply.trust == recovery.Doubted && reply.Outcome == backend.Granted {
+		reply.trust = x.node.monitor.CheckClientList(x.ctx, key)
+	}
+	if !reply.isDistrustedGrant() {
 		return reply
 	}
 	reply.Outcome, reply.IsPaused, reply.MaySet, reply.VotesIn = backend.Abstained, true, true, recovery.WatchInterval
@@ -153,8 +153,8 @@ func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Re
 		return reply
 	}
 	check := monitor.NewEpochCheck(key, recovery.RiskPeriod(ttl)).WithReport()
-	if answer, err := x.run(n.monitor.PollScript(check)); err == nil {
-		n.monitor.RecordReply(check, answer)
+	if _, err := x.run(n.monitor.PollScript(check)); err == nil {
+		n.monitor.RecordReply(check, x.notes)
 	}
 	if n.monitor.IsReplaced(key) {
 		return Reply{Err: monitor.ErrReplaced}
@@ -164,27 +164,28 @@ func (x *Exchange) unlessReplaced(reply Reply, key string, ttl time.Duration) Re
 
 // A query is a request of the Monitor, whose answer is no vote. It takes the same way through the
 // transport as the locks, so it reaches the master that they reach. An ordinary command could also have
-// to wait for a connection that the program's own commands occupy. Read answer only after a reply that
+// to wait for a connection that the program's own commands occupy. Read answer and notes only after a reply that
 // is Granted.
 type query struct {
 	script scripts.Eval
 	answer any
+	notes  scripts.Notes
 }
 
 func (q *query) eval(*Node) scripts.Eval { return q.script }
 
-func (q *query) parse(_ *Node, answer any) Reply {
-	q.answer = answer
+func (q *query) parse(x *Exchange, answer any) Reply {
+	q.answer, q.notes = answer, x.notes
 	return Reply{Outcome: backend.Granted}
 }
 
 // query implements Query of [monitor.Config]. It gives up after the length of a pause. The end of ctx
 // does not stop it, because ctx is often that of a call which has long returned.
-func (n *Node) query(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error) {
+func (n *Node) query(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, scripts.Notes, error) {
 	q, l := &query{script: e}, limits{timeout: recovery.WatchInterval, majorityTimeout: recovery.Pause}
 	c := &Call{op: q, limits: l, direct: direct, leaseLeft: recovery.Pause, isAutomatic: true}
 	if reply := n.Do(context.WithoutCancel(ctx), c); reply.Outcome != backend.Granted {
-		return nil, reply.Err
+		return nil, scripts.Notes{}, reply.Err
 	}
-	return q.answer, nil
+	return q.answer, q.notes, nil
 }

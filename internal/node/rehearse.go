@@ -25,7 +25,7 @@ func (d dryRun) evalOn(key string) scripts.Eval {
 }
 
 // parse never returns a vote, because only the acquisition may. Absent means that the lock is free.
-func (dryRun) parse(_ *Node, answer any) Reply { return Reply{Absent: answer == int64(1)} }
+func (dryRun) parse(_ *Exchange, answer any) Reply { return Reply{Absent: answer == int64(1)} }
 
 func (dryRun) needsMore(_ *Node, reply Reply) bool { return reply.Err == nil }
 

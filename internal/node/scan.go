@@ -63,7 +63,7 @@ func (s *scan) run(ctx context.Context) Reply {
 		return trial
 	}
 	var isPrefixed bool
-	if s.outer, isPrefixed = strings.CutSuffix(trial.storedKey, s.prefix); !isPrefixed {
+	if s.outer, isPrefixed = strings.CutSuffix(trial.Details().storedKey, s.prefix); !isPrefixed {
 		return rejection(errors.New("a hook of the client renames keys other than by a prefix, so SCAN cannot find them"))
 	}
 	masters, err := n.masters(ctx, s.limits)
@@ -136,15 +136,15 @@ func (s *scan) keepLocks(ctx context.Context, keys []string) Reply {
 			return s.keepLocks(ctx, keys[i:])
 		case reply.Outcome != backend.Granted:
 			return reply
-		case reply.Held:
+		case !reply.Absent:
 			s.found = append(s.found, keys[i])
 		}
 	}
 	return Reply{Outcome: backend.Granted}
 }
 
-// recognize asks whether a key has the form of a lock. The reply is Granted, and Held if it has.
-// If the state of the lock comes with the answer, the reply is that of [Inspect]: Refused and Held.
+// recognize asks whether a key has the form of a lock. The reply is Granted, and Absent unless it has.
+// If the state of the lock comes with the answer, the reply is that of [Inspect], and so Refused.
 type recognize struct {
 	key       string
 	withState bool
@@ -160,17 +160,17 @@ func (r recognize) eval(*Node) scripts.Eval {
 // split leaves out the state.
 func (recognize) split(x *Exchange, e scripts.Eval) (any, error) { return x.run(e.OnFirstKey()) }
 
-func (r recognize) parse(n *Node, answer any) Reply {
+func (r recognize) parse(x *Exchange, answer any) Reply {
 	fields, _ := answer.([]any)
 	if _, hasOwner := scripts.At[string](fields, 0); hasOwner && r.withState {
-		return new(inspect).parse(n, answer)
+		return new(inspect).parse(x, answer)
 	}
 	isLock, hasVerdict := scripts.At[int64](fields, 0)
 	stored, hasName := scripts.At[string](fields, 1)
 	if !hasVerdict || !hasName {
 		return unexpected(answer)
 	}
-	return Reply{Outcome: backend.Granted, Held: isLock == 1, storedKey: stored}
+	return Reply{Outcome: backend.Granted, Absent: isLock != 1, details: &Details{storedKey: stored}}
 }
 
 // A page is one SCAN, which is a [transport.Direct] and no script. Its fields may be read after a
@@ -183,7 +183,7 @@ type page struct {
 
 func (*page) eval(*Node) scripts.Eval { return scripts.Eval{} }
 
-func (p *page) parse(_ *Node, answer any) Reply {
+func (p *page) parse(_ *Exchange, answer any) Reply {
 	fields, _ := answer.([]any)
 	next, hasNext := scripts.At[string](fields, 0)
 	keys, isValid := scripts.At[[]any](fields, 1)

@@ -11,14 +11,12 @@ import (
 // and release serve both. They choose the script by the request's Shared, or by the token where the
 // clean-up knows nothing else.
 
-// shareEval returns the script that adds a reader.
-func shareEval(req *backend.AcquireRequest) scripts.Eval {
-	keys := []string{req.Key, scripts.TombstoneKey(req.Key, req.Token), scripts.WritersKey(req.Key)}
-	pass := cmp.Or(req.Waiter, scripts.None)
+// passOf returns the argument of share.lua that may let the reader of req pass waiting writers.
+func passOf(req *backend.AcquireRequest) string {
 	if req.Overtake {
-		pass = scripts.Overtake
+		return scripts.Overtake
 	}
-	return scripts.Share.Eval(keys, req.Token, millis(req.TTL), pass)
+	return cmp.Or(req.Waiter, scripts.None)
 }
 
 // Announce records for req.TTL that the reader or writer req.Waiter waits for the lock. If req.TTL is 0,
@@ -42,7 +40,7 @@ type announce struct{ base scripts.Eval }
 
 func (a *announce) eval(*Node) scripts.Eval { return a.base }
 
-func (*announce) parse(_ *Node, answer any) Reply { return parseOwnership(answer) }
+func (*announce) parse(_ *Exchange, answer any) Reply { return parseOwnership(answer) }
 
 type withdraw struct{ announce }
 

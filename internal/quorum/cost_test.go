@@ -22,11 +22,11 @@ func instantClients(tb testing.TB, nodes int) []redis.UniversalClient {
 	return clients
 }
 
-// go-redis makes a third of the allocations, and more on a socket, because it checks the socket before each
+// go-redis makes a fifth of the allocations, and more on a socket, because it checks the socket before each
 // use. On several nodes the number varies, because different requests share a pipeline.
 func TestAnUncontendedLockTakesFewAllocations(t *testing.T) {
 	for name, cfg := range map[string]distlock.Config{"fencing": {}, "no fencing": {NoFencing: true}} {
-		for nodes, limit := range map[int]float64{1: 73, 3: 186, 5: 274} {
+		for nodes, limit := range map[int]float64{1: 43, 3: 125, 5: 180} {
 			t.Run(fmt.Sprintf("%s, nodes=%d", name, nodes), func(t *testing.T) {
 				cfg.NodeTimeout = generous.NodeTimeout
 				clients := instantClients(t, nodes)
@@ -39,7 +39,7 @@ func TestAnUncontendedLockTakesFewAllocations(t *testing.T) {
 		}
 		t.Run(name+", on a socket", func(t *testing.T) {
 			clients := redistest.Clients(redistest.StartN(t, 1))
-			require.LessOrEqual(t, redistest.Allocations(t, newLocker(t, clients, cfg)), 87.0)
+			require.LessOrEqual(t, redistest.Allocations(t, newLocker(t, clients, cfg)), 50.0)
 		})
 	}
 }

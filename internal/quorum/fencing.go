@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
 
@@ -85,12 +86,9 @@ func (rd *round) presentTime(hint int64) int64 {
 	readings = append(readings, reading{client, client})
 	slices.SortFunc(readings, func(a, b reading) int { return cmp.Compare(a.earliest, b.earliest) })
 	for _, candidate := range readings {
-		misfits := 0
-		for _, r := range readings {
-			if candidate.earliest < r.earliest || candidate.earliest > r.latest+node.MaxSkew.Microseconds() {
-				misfits++
-			}
-		}
+		misfits := majority.Count(readings, func(r reading) bool {
+			return candidate.earliest < r.earliest || candidate.earliest > r.latest+node.MaxSkew.Microseconds()
+		})
 		if misfits <= 1 {
 			return candidate.earliest
 		}
@@ -145,8 +143,7 @@ func (s *Store) propose(ctx context.Context, req *backend.AcquireRequest, attemp
 		case isMissing(r):
 			// Ask this node too, as soon as its grant arrives. Otherwise the second phase would depend
 			// on a bare majority, and the failure of one node would fail the call.
-			count := func(r node.Reply) { accept.add(i, r) }
-			accept.exchanges[i] = s.nodes[i].AcceptAfter(attempt.exchanges[i], proposal, token, accept.isOpen, count)
+			accept.exchanges[i] = s.nodes[i].AcceptAfter(attempt.exchanges[i], proposal, token, accept.isOpen, accept)
 		}
 	}
 	accept.wait(ctx)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
@@ -47,13 +48,8 @@ func (s *Store) Inspect(ctx context.Context, req backend.InspectRequest) backend
 }
 
 // countVoted counts the nodes that have told whether they have the key.
-func countVoted(replies []node.Reply) (n int) {
-	for _, r := range replies {
-		if b := ballotOf(r); b == yes || b == no {
-			n++
-		}
-	}
-	return n
+func countVoted(replies []node.Reply) int {
+	return majority.Count(replies, func(r node.Reply) bool { return ballotOf(r) == yes || ballotOf(r) == no })
 }
 
 // ownerCertain reports whether a majority has answered and no other node could change the owner.
@@ -62,7 +58,7 @@ func ownerCertain(replies []node.Reply) bool {
 	most, known := 0, countVoted(replies)
 	held := make(map[string]int)
 	for _, r := range replies {
-		if r.Held {
+		if r.Outcome == backend.Refused {
 			held[r.Owner]++
 			most = max(most, held[r.Owner])
 		}
@@ -75,10 +71,7 @@ func ownerCertain(replies []node.Reply) bool {
 // lastSuccess returns the time since the last success that a node has recorded, or 0.
 func lastSuccess(replies []node.Reply) (last time.Duration) {
 	for _, r := range replies {
-		isLatest := last == 0 || r.Succeeded < last
-		if r.Succeeded > 0 && isLatest {
-			last = r.Succeeded
-		}
+		last = clock.Shorter(last, r.Details().Succeeded)
 	}
 	return last
 }
@@ -88,13 +81,13 @@ func lastSuccess(replies []node.Reply) (last time.Duration) {
 func majorityKey(replies []node.Reply) (with node.Reply, held bool) {
 	q := majority.Of(len(replies))
 	for _, candidate := range replies {
-		if !candidate.Held {
+		if candidate.Outcome != backend.Refused {
 			continue
 		}
 		var left []time.Duration
 		counters := make(map[int64]int)
 		for _, r := range replies {
-			if r.Held && r.Owner == candidate.Owner {
+			if r.Outcome == backend.Refused && r.Owner == candidate.Owner {
 				left = append(left, r.Remaining)
 				counters[r.Counter]++
 			}

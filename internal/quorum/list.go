@@ -57,7 +57,7 @@ func (s *Store) List(ctx context.Context, req backend.ListRequest) backend.ListR
 func heldOnOnlyNode(n *node.Node, reply node.Reply) backend.InspectResult {
 	return backend.InspectResult{
 		Decision:  backend.Decision{Verdict: backend.Agreed, Votes: []backend.Vote{n.Vote(reply)}},
-		Succeeded: reply.Succeeded,
+		Succeeded: reply.Details().Succeeded,
 		Held:      true, Owner: reply.Owner, FencingToken: reply.Counter, Remaining: reply.Remaining,
 	}
 }

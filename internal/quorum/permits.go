@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 )
@@ -32,9 +33,9 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 		res.Verdict = backend.Agreed
 		return res
 	}
-	if slices.ContainsFunc(rd.replies, func(r node.Reply) bool { return r.Partial }) {
-		// A node has stopped reading after req.Enough free permits, but no majority has found the same
-		// ones. One that it has not read may be free, so read them all.
+	if slices.ContainsFunc(rd.replies, func(r node.Reply) bool { return r.Details().Partial }) {
+		// A node has only named some free permits, and no majority has found the same ones. Others may be
+		// free too, so read them all.
 		req.Enough = 0
 		return s.FreePermits(ctx, req)
 	}
@@ -44,8 +45,8 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 	votes := make([]node.Reply, len(s.nodes))
 	for permit := range req.Permits {
 		for i, r := range rd.replies {
-			if r.Permits != nil {
-				votes[i] = r.Permits[permit].Reply()
+			if permits := r.Details().Permits; permits != nil {
+				votes[i] = permits[permit].Reply()
 			}
 		}
 		_, held := majorityOwner(votes)
@@ -53,11 +54,7 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 		if !held {
 			res.Suspects = append(res.Suspects, suspects(votes))
 		}
-		left := timeUntilFree(votes)
-		isSoonest := res.Remaining == 0 || left < res.Remaining
-		if left > 0 && isSoonest {
-			res.Remaining = left
-		}
+		res.Remaining = clock.Shorter(res.Remaining, timeUntilFree(votes))
 	}
 	return res
 }
@@ -67,12 +64,7 @@ func (s *Store) FreePermits(ctx context.Context, req backend.FreePermitsRequest)
 func freePermits(replies []node.Reply, n int) (free []int, undecided bool) {
 	needed, unanswered := majority.Of(len(replies)), len(replies)-countVoted(replies)
 	for permit := range n {
-		nodes := 0
-		for _, r := range replies {
-			if r.Permits != nil && r.Permits[permit].Free {
-				nodes++
-			}
-		}
+		nodes := majority.Count(replies, func(r node.Reply) bool { return r.IsFree(permit) })
 		if nodes >= needed {
 			free = append(free, permit)
 		} else if nodes+unanswered >= needed {

@@ -26,7 +26,7 @@ func anyReaders(replies []node.Reply) bool {
 func countReaders(replies []node.Reply) (readers int) {
 	nodes := make(map[string]int)
 	for _, r := range replies {
-		for _, token := range r.Readers {
+		for _, token := range r.Details().Readers {
 			nodes[token]++
 		}
 	}

@@ -215,7 +215,7 @@ func isDiscounted(r node.Reply) bool { return !r.IsPaused && health.IsRecovering
 // caller must report that Redis is unavailable, and not that the lock is held.
 func isFreeOnMajority(replies []node.Reply) bool {
 	isFree := func(r node.Reply) bool { return r.Outcome == backend.Granted || r.IsPaused || isDiscounted(r) }
-	return countFunc(replies, isFree) >= majority.Of(len(replies))
+	return majority.Count(replies, isFree) >= majority.Of(len(replies))
 }
 
 // hasPausedWithData reports whether r comes from a paused node that has loaded data. Only such a
@@ -228,7 +228,7 @@ func (rd *round) mayExempt() bool {
 	if rd.tally.got[abstained] == 0 || !rd.usesRecovery || len(rd.nodes) == 1 {
 		return false
 	}
-	paused := countFunc(rd.replies, hasPausedWithData)
+	paused := majority.Count(rd.replies, hasPausedWithData)
 	return paused > 0 && rd.tally.got[yes]+paused+rd.tally.pending() >= majority.Of(len(rd.nodes))
 }
 
@@ -290,7 +290,7 @@ func (s *Store) askExempt(ctx context.Context, req *backend.AcquireRequest, firs
 // For example, A refuses, B has loaded data and is in its pause, and C is down. The end of the pause
 // would give no majority. But once A is free, B is exempt, and the two grant the lock at once.
 func (rd *round) awaitsOnlyARelease() bool {
-	paused, needed := countFunc(rd.replies, hasPausedWithData), majority.Of(len(rd.nodes))
+	paused, needed := majority.Count(rd.replies, hasPausedWithData), majority.Of(len(rd.nodes))
 	return paused > 0 && !isFreeOnMajority(rd.replies) && rd.tally.got[yes]+rd.tally.got[no]+paused >= needed
 }
 
@@ -369,14 +369,4 @@ func (rd *round) endAfterPause() {
 	} else {
 		rd.close(rd.tally.settled())
 	}
-}
-
-// countFunc returns how many of the replies match.
-func countFunc(replies []node.Reply, matches func(node.Reply) bool) (n int) {
-	for _, r := range replies {
-		if matches(r) {
-			n++
-		}
-	}
-	return n
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/backend"
+	"github.com/lilith/distlock/internal/clock"
 	"github.com/lilith/distlock/internal/majority"
 	"github.com/lilith/distlock/internal/node"
 	"github.com/lilith/distlock/internal/owner"
@@ -73,8 +74,7 @@ func mayHaveKey(r node.Reply) bool { return r.Outcome == backend.Granted || r.Ma
 
 // mayHaveMajority reports whether mayHaveKey holds for a majority of the nodes.
 func mayHaveMajority(replies []node.Reply) bool {
-	without := slices.DeleteFunc(slices.Clone(replies), mayHaveKey)
-	return len(replies)-len(without) >= majority.Of(len(replies))
+	return majority.Count(replies, mayHaveKey) >= majority.Of(len(replies))
 }
 
 // rollbackWakes reports whether the rollback of req notifies a waiter. It usually does, because a
@@ -125,9 +125,8 @@ func (s *Store) copyCompletion(
 // if there is none.
 func shortestTTL(replies []node.Reply, value string) (left time.Duration) {
 	for _, r := range replies {
-		isShortest := left == 0 || r.Remaining < left
-		if r.Outcome == backend.Refused && r.Owner == value && isShortest {
-			left = r.Remaining
+		if r.Outcome == backend.Refused && r.Owner == value {
+			left = clock.Shorter(left, r.Remaining)
 		}
 	}
 	return left

@@ -31,6 +31,7 @@ type round struct {
 	nodes     []*node.Node
 	spreaders []*spreader
 	exchanges []*node.Exchange // by node; nil where the node is not asked
+	own       []node.Exchange  // the memory of those that start has made
 	key       string
 	began     time.Time
 	repeated  bool               // see backend.ReleaseRequest.Repeated
@@ -52,7 +53,6 @@ type round struct {
 	late        []lateReply  // kept only for a lock that was Denied: see withLateReplies
 	hasReplied  []bool       // by node, including late replies
 	hasGranted  []bool       // by node, including late replies
-	buffers     [2][7]bool   // back hasReplied and hasGranted, to save two allocations for up to 7 nodes
 	spreadToken string       // of the lease that the round has won, once Spread has been called
 	waitsForAll bool         // a certain verdict does not close the round; the caller may set this too
 
@@ -65,7 +65,19 @@ type round struct {
 	done     chan struct{} // is closed with the round
 	linger   *time.Timer   // ends the brief wait of mayEndEarly; wait stops it
 	pauseEnd *time.Timer   // calls endAfterPause; wait stops it
+
+	// spare backs the slices that have an element for each node, as far as it is large enough.
+	spare struct {
+		exchanges              [7]*node.Exchange
+		hasReplied, hasGranted [7]bool
+		own                    [1]node.Exchange
+		replies                [1]node.Reply
+		votes                  [1]backend.Vote
+	}
 }
+
+// sized returns a slice of n elements, which is a part of spare if that has so many.
+func sized[T any](spare []T, n int) []T { return slices.Grow(spare[:0], n)[:n] }
 
 // A lateReply is a reply that the node with the given index has sent after the round was closed.
 type lateReply struct {
@@ -82,17 +94,18 @@ func isMissing(r node.Reply) bool { return r.Err != nil && errors.Is(r.Err, heal
 func (s *Store) newRound(key string, onVote func(backend.Vote), on subject) *round {
 	n := len(s.nodes)
 	rd := &round{
-		nodes: s.nodes, spreaders: s.spreaders, exchanges: make([]*node.Exchange, n),
-		key: key, began: time.Now(), onVote: onVote,
-		tally:   tally{subject: on, size: n},
-		replies: slices.Repeat([]node.Reply{{Err: health.ErrNotAwaited}}, n),
-		done:    make(chan struct{}),
+		nodes: s.nodes, spreaders: s.spreaders, key: key, began: time.Now(), onVote: onVote,
+		tally: tally{subject: on, size: n}, done: make(chan struct{}),
 
 		// The vote of a lone node is the result of the call, so its hook runs on the caller's goroutine
 		// before the call returns.
 		defersOnVote: n == 1,
 	}
-	rd.hasReplied, rd.hasGranted = slices.Grow(rd.buffers[0][:0], n)[:n], slices.Grow(rd.buffers[1][:0], n)[:n]
+	rd.hasReplied, rd.hasGranted = sized(rd.spare.hasReplied[:], n), sized(rd.spare.hasGranted[:], n)
+	rd.exchanges, rd.own, rd.replies = sized(rd.spare.exchanges[:], n), sized(rd.spare.own[:], n), sized(rd.spare.replies[:], n)
+	for i := range rd.replies {
+		rd.replies[i].Err = health.ErrNotAwaited
+	}
 	return rd
 }
 
@@ -109,7 +122,7 @@ func same(call *node.Call) func(*node.Node) *node.Call {
 // nodes for which the caller has already added a reply.
 func (rd *round) askEach(ctx context.Context, callOf func(*node.Node) *node.Call) backend.Verdict {
 	isCancelled := ctx.Err() != nil
-	isCounted := append(make([]bool, 0, len(rd.buffers[0])), rd.hasReplied...) // a copy, because replies will change it
+	isCounted := append(make([]bool, 0, len(rd.spare.hasReplied)), rd.hasReplied...) // a copy, because replies will change it
 	if isCancelled {
 		// Give every node the cause of ctx as its reply. On a quorum, keep those replies from onVote,
 		// because no node is at fault.
@@ -129,8 +142,11 @@ func (rd *round) askEach(ctx context.Context, callOf func(*node.Node) *node.Call
 
 // start sends call to node i, and does not wait. The reply goes to add.
 func (rd *round) start(ctx context.Context, i int, call *node.Call) {
-	rd.exchanges[i] = rd.nodes[i].Start(ctx, call, func(r node.Reply) { rd.add(i, r) })
+	rd.exchanges[i] = rd.nodes[i].StartIn(ctx, &rd.own[i], call, rd)
 }
+
+// OnReply implements [node.Listener].
+func (rd *round) OnReply(i int, r node.Reply) { rd.add(i, r) }
 
 // isOpen reports whether a reply can still change the verdict.
 func (rd *round) isOpen() bool {
@@ -139,7 +155,7 @@ func (rd *round) isOpen() bool {
 	return !rd.closed
 }
 
-// add takes the first reply of node i, and ignores any further one. Node.Start delivers only one,
+// add takes the first reply of node i, and ignores any further one. A node delivers only one,
 // but a mistake there must not let a minority of the nodes grant or extend a lease. The hooks run
 // without the mutex.
 func (rd *round) add(i int, r node.Reply) {
@@ -350,7 +366,11 @@ func (rd *round) wait(ctx context.Context) backend.Verdict {
 
 // decision returns the verdict with every node's vote. Call it only after wait has returned.
 func (rd *round) decision() backend.Decision {
-	d := backend.Decision{Verdict: rd.verdict, Votes: make([]backend.Vote, len(rd.replies))}
+	var spare []backend.Vote
+	if rd.verdict == backend.Agreed { // A caller that waits keeps the votes of its failure, which must not keep rd in memory.
+		spare = rd.spare.votes[:]
+	}
+	d := backend.Decision{Verdict: rd.verdict, Votes: sized(spare, len(rd.replies))}
 	for i, r := range rd.replies {
 		d.Votes[i] = rd.nodes[i].Vote(r)
 	}

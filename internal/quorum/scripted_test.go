@@ -44,7 +44,7 @@ const (
 var (
 	agrees    = answer{int64(1), ms}
 	lacksKey  = answer{int64(0), ms}
-	abstains  = answer{[]any{"abstained", "c0ffee", int64(1)}, ms}
+	abstains  = answer{[]any{"abstained", int64(0), "c0ffee", int64(1)}, ms}
 	breaks    = answer{io.EOF, ms}
 	unreached = answer{errNoRoute, ms}
 	hangs     = answer{io.EOF, hour}

@@ -210,11 +210,6 @@ func (e *Epoch) isLikelyPastPause(voters []Voter, now clock.Instant) bool {
 }
 
 // count returns how many of the voters have given the answer a.
-func count(voters []Voter, a Answer) (n int) {
-	for _, v := range voters {
-		if v.Answer == a {
-			n++
-		}
-	}
-	return n
+func count(voters []Voter, a Answer) int {
+	return majority.Count(voters, func(v Voter) bool { return v.Answer == a })
 }

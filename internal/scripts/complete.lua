@@ -31,7 +31,7 @@ if owner ~= token then
     return 1
   end
   --#include lib/eviction.lua
-  return withEviction(owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0)
+  return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0
 end
 
 if keep == '0' then

@@ -10,7 +10,7 @@ import (
 func contend(mode string) call { return contendWith(acquire(own, short, scripts.None), mode) }
 
 func contendWith(c call, mode string) call {
-	return call{scripts.Contend, c.token, append(c.keys, queue), append(c.args, caller, 0, long, 0, mode)}
+	return call{scripts.Contend, c.token, append(c.keys, queue), c.args}.from(scripts.ContendArgs, caller, 0, long, 0, mode)
 }
 
 var contendScenarios = []scenario{

@@ -186,7 +186,7 @@ func TestANodeTakesOnlyAHintWithinASecondOfItsClock(t *testing.T) {
 	  return {call = call, pcall = real.pcall, error_reply = real.error_reply}
 	end)(redis)
 	`
-	doubted := func(answer any) []any { return []any{"doubted", clock, answer} }
+	doubted := func(answer any) []any { return []any{"noted", answer, 0, "", clock, 0} }
 	onEachServer(t, func(t *testing.T, s server) {
 		s.prelude += stoppedClock
 		r := &runner{T: t, server: s}

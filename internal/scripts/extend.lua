@@ -6,8 +6,8 @@
 --       5 and 6 the rule and the number of lib/later.lua   7 see lib/extended.lua (3 to 7 may be left out)
 --
 -- Returns 1 if this token owns the lock, 0 if the lock is free, and {'refused', PTTL, owner} if
--- another token owns it. The last two may have the wrapper of lib/eviction.lua. A stale request returns
--- 'stale' and changes nothing: it may have waited in a server that hung, and its process may have exited since.
+-- another token owns it. A stale request returns 'stale' and changes nothing: it may have waited in a server that hung,
+-- and its process may have exited since.
 
 --#include lib/retention.lua
 --#include lib/holder.lua
@@ -21,7 +21,7 @@ if owner ~= ARGV[1] then
     requireMaster(KEYS[1])
   end
   --#include lib/eviction.lua
-  return withEviction(owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0)
+  return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0
 end
 if ARGV[3] == 'only-expiring' and redis.call('PTTL', KEYS[1]) == -1 then
   return {'refused', redis.call('PTTL', KEYS[1]), owner}

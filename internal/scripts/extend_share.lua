@@ -5,7 +5,7 @@
 -- ARGV  1 token  2 TTL in ms, or 0   3 'none'   4 to 7 as for extend.lua (3 to 7 may be left out)
 --
 -- Returns 1 if the token has a lease, {'refused', PTTL, owner} if a writer has the lock, and 0 otherwise.
--- The last two may have the wrapper of lib/eviction.lua. A stale request returns 'stale'.
+-- A stale request returns 'stale'.
 
 --#include lib/holder.lua
 --#include lib/leases.lua
@@ -20,13 +20,13 @@ if not now then
     requireMaster(KEYS[1])
   end
   --#include lib/eviction.lua
-  return withEviction({'refused', redis.call('PTTL', KEYS[1]), owner or ''})
+  return {'refused', redis.call('PTTL', KEYS[1]), owner or ''}
 end
 local left = endOf(KEYS[1], ARGV[1]) - now
 if left <= 0 then
   requireMaster(KEYS[1])
   --#include lib/eviction.lua
-  return withEviction(0)
+  return 0
 end
 if ARGV[4] and ARGV[4] ~= 'none' and left < tonumber(ARGV[4]) then
   return 'stale'

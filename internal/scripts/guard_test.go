@@ -9,20 +9,17 @@ import (
 // guarded is an acquisition with a restart guard: the run_id that may vote, and the uptime from
 // which an unknown one may.
 func guarded(known, enough any) call {
-	c := acquire(own, short, 0)
-	c.args = append(c.args, known, enough)
-	return c
+	return acquire(own, short, 0).from(scripts.RestartGuardArgs, known, enough)
 }
 
 func guardedHandOver(known, enough any) call {
-	c := handOver(own, successor, scripts.BuryIfMissing, 0)
-	c.args = append(c.args, known, enough)
-	return c
+	const ofRelease = 3
+	return handOver(own, successor, scripts.BuryIfMissing, 0).from(ofRelease+scripts.RestartGuardArgs, known, enough)
 }
 
 const century = int64(100 * 365 * 24 * time.Hour / time.Second)
 
-var abstained = []any{"abstained", runID{}, uptime{}}
+var abstained = []any{"abstained", 0, runID{}, uptime{}}
 
 // guardScenarios need INFO server in scripts, which miniredis does not support.
 var guardScenarios = []scenario{
@@ -41,14 +38,14 @@ var guardScenarios = []scenario{
 	},
 	{
 		name:      "guard: a restarted node abstains if no uptime is enough",
-		call:      guarded("c0ffee", scripts.None),
+		call:      guarded("c0ffee", scripts.Never),
 		want:      outcome{reply: abstained},
 		redisOnly: true,
 	},
 	{
 		name:      "guard: a known node votes",
 		given:     []command{set(fence, 41, short)},
-		call:      guarded(runID{}, scripts.None),
+		call:      guarded(runID{}, scripts.Never),
 		want:      guardedGrant,
 		redisOnly: true,
 	},
@@ -69,14 +66,14 @@ var guardScenarios = []scenario{
 	{
 		name:      "guard: a node that votes refuses another token's lock",
 		given:     []command{set(lock, other, long), set(fence, 41, long)},
-		call:      guarded(runID{}, scripts.None),
+		call:      guarded(runID{}, scripts.Never),
 		want:      outcome{reply: refused(long, other), lock: text(other, long), fence: text(41, long)},
 		redisOnly: true,
 	},
 	{
 		name:      "guard: a released token is not granted",
 		given:     []command{set(scripts.TombstoneKey(lock, own), "", long)},
-		call:      guarded(runID{}, scripts.None),
+		call:      guarded(runID{}, scripts.Never),
 		want:      outcome{reply: []any{"released"}, tombstone: text("", long)},
 		redisOnly: true,
 	},
@@ -85,7 +82,7 @@ var guardScenarios = []scenario{
 		call: call{
 			scripts.Acquire, own,
 			[]string{lock, scripts.TombstoneKey(lock, own)},
-			[]any{own, short, 0, runID{}, scripts.None},
+			[]any{own, short, 0, scripts.None, runID{}, scripts.Never},
 		},
 		want:      outcome{reply: []any{"granted", 0, runID{}, uptime{}}, lock: text(own, short)},
 		redisOnly: true,
@@ -109,7 +106,7 @@ var guardedHandOvers = []scenario{
 	{
 		name:  "handover: a known node votes for the successor",
 		given: []command{set(lock, own, long), set(fence, 41, long)},
-		call:  guardedHandOver(runID{}, scripts.None),
+		call:  guardedHandOver(runID{}, scripts.Never),
 		want: outcome{
 			reply: []any{1, []any{"granted", 42, runID{}, uptime{}}},
 			lock:  text(successor, short), fence: text(42, counterTTL(short)),

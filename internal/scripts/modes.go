@@ -1,5 +1,16 @@
 package scripts
 
+// The places, from 1, at which the groups of arguments begin that may follow the first three of acquire.lua.
+const (
+	RestartGuardArgs  = 5 // see lib/guard.lua
+	FailoverGuardArgs = 7
+	ContendArgs       = 9
+	OutwaitArgs       = 14
+)
+
+// SurveyGuardArgs is the place of the failover guard's arguments in survey.lua.
+const SurveyGuardArgs = 2
+
 // The modes are the arguments that choose what a script does. The head of the script explains them.
 const (
 	None = "none" // in place of a value that there is not
@@ -24,7 +35,7 @@ const (
 	AskMasters       = "ask-masters"
 	AskMastersIfLate = "ask-masters-if-late"
 
-	NoRestartGuard = "off" // lib/guard.lua
+	Never = "never" // lib/guard.lua
 
 	PassOn       = "pass-on"       // enqueue.lua
 	Yield        = "yield"         // contend.lua

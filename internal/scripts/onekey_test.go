@@ -29,7 +29,7 @@ var oneKeyScenarios = []scenario{
 	},
 	{
 		name:      "one key: acquire with a restart guard",
-		call:      alone(guarded(runID{}, scripts.None)),
+		call:      alone(guarded(runID{}, scripts.Never)),
 		want:      outcome{reply: []any{"granted", 0, runID{}, uptime{}}, lock: text(own, short)},
 		redisOnly: true,
 	},

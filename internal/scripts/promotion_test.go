@@ -135,7 +135,8 @@ func TestAReportTellsOfThoseWhoCouldReplaceTheMaster(t *testing.T) {
 				info := replicationInfo("master", oldID, fmt.Sprint("slave0:ip=10.0.0.2,port=6379,state=online,offset=7,lag=", c.lag))
 				answers := map[string]string{"INFO replication": inLua(info), c.command: c.answer}
 				answer := r.runWith(answers, scripts.Watch, lock, strings.TrimSpace("none 0 0 "+c.question))
-				r.match(c.want, answer.([]any)[1].([]any)[8], "the last field of the report")
+				_, notes := scripts.Open(answer)
+				r.match(c.want, notes.Report[8], "the last field of the report")
 			})
 		}
 	})

@@ -11,8 +11,7 @@
 --
 -- Returns 1 if the lock was deleted, 2 if a waiter was notified as well, 0 if the lock was free, and
 -- {'refused', PTTL, owner} if another token owns it. If this token did not own the lock, its acquire
--- request may still arrive. The tombstone makes acquire.lua refuse it. The answer may then have the wrapper
--- of lib/eviction.lua.
+-- request may still arrive. The tombstone makes acquire.lua refuse it.
 
 local mine = redis.pcall('GET', KEYS[1]) == ARGV[1]
 local resumed = ARGV[3] == 'resumed' and KEYS[2] and redis.call('EXISTS', KEYS[2]) == 0
@@ -53,4 +52,4 @@ end
 --#include lib/holder.lua
 --#include lib/eviction.lua
 local owner = holder(KEYS[1])
-return withEviction(owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0)
+return owner and {'refused', redis.call('PTTL', KEYS[1]), owner} or 0

@@ -36,7 +36,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: miniredis.RunT(t).Addr()})
 	defer client.Close()
 	inLua := func(expression string, args ...any) int {
-		n, err := client.Eval(t.Context(), string(source)+"return "+expression, nil, args...).Int()
+		n, err := client.Eval(t.Context(), "local notes\n"+string(source)+"return "+expression, nil, args...).Int()
 		require.NoError(t, err)
 		return n
 	}
@@ -71,7 +71,7 @@ func TestLuaAndGoCountTheSameReplicas(t *testing.T) {
 		needsWait := inLua("select(2, countReplicas(ARGV[1])) and 1 or 0", info) == 1
 		require.Equal(t, !strings.Contains(info, "slave0") || slices.Contains(c.lines, placeholder), needsWait, info)
 		for needed := 1; needed <= 3; needed++ {
-			tooMany := inLua("tooManyReplicas(ARGV[1], ARGV[2]) or 0", info, needed) == c.connected && c.connected > 0
+			tooMany := inLua("noteReplicas(ARGV[1], ARGV[2]) or notes and notes.replicas or 0", info, needed) == c.connected && c.connected > 0
 			require.Equal(t, needed < majority.OfReplicas(c.connected), tooMany, "MinReplicas %d of %s", needed, info)
 		}
 	}

@@ -120,11 +120,8 @@ func (r *runner) send(command, script string, c call) any {
 // withoutDoubt unwraps the answer of a node that doubts its hint. Scenarios about other matters send the
 // hint 0, which every node doubts, so that it only counts.
 func withoutDoubt(answer any) any {
-	switch fields, _ := answer.([]any); {
-	case len(fields) == 3 && fields[0] == "doubted":
-		return fields[2]
-	case len(fields) == 2: // a hand-over
-		fields[1] = withoutDoubt(fields[1])
+	if inner, notes := scripts.Open(answer); notes.Clock != 0 {
+		return inner
 	}
 	return answer
 }

@@ -150,6 +150,12 @@ type call struct {
 	args   []any
 }
 
+// from returns c with more arguments, which begin at the given place.
+func (c call) from(place int, args ...any) call {
+	c.args = slices.Concat(c.args, slices.Repeat([]any{scripts.None}, place-1-len(c.args)), args)
+	return c
+}
+
 // An outcome is the reply of a call, the message that it published, and the keys after it. The
 // zero value of a key means that it does not exist.
 type outcome struct {

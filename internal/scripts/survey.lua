@@ -1,15 +1,15 @@
 -- survey: read the permits of a semaphore.
 --
 -- KEYS  the permits; only one while a Cluster moves the slot
--- ARGV  1 after how many free permits to stop, or 'none'   2 and 3, with a failover guard: see lib/failover.lua
+-- ARGV  1 after how many free permits to stop, or 'none'   2 and 3, with a failover guard: its length and MinReplicas, see lib/failover.lua
 --
 -- Returns two values for each key that it has read: its owner's token or '', and its PTTL, which is -2
 -- if it is free.
 
 -- A caller that finds all permits held makes no attempt. So start the guard here, or it would begin only
 -- when a permit is free.
-local KEYS = KEYS
 if ARGV[2] then
+  local guard, needed = ARGV[2] + 0, ARGV[3] + 0
   --#include lib/failover.lua
 end
 

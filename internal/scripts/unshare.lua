@@ -6,13 +6,11 @@
 -- ARGV  those of release.lua
 --
 -- Returns 1 if the token had a lease, {'refused', PTTL, owner} if a writer has the lock, and 0 otherwise.
--- The last two may have the wrapper of lib/eviction.lua.
 
 --#include lib/holder.lua
 --#include lib/leases.lua
 --#include lib/tombstone.lua
 --#include lib/queue.lua
---#include lib/eviction.lua
 
 local now = readLeases(KEYS[1])
 local mine, freed = false, false
@@ -22,10 +20,13 @@ end
 if KEYS[2] and (not mine or ARGV[3] == 'always') then
   bury(KEYS[2], ARGV[2])
 end
+if not mine then
+  --#include lib/eviction.lua
+end
 if not now then
-  return withEviction({'refused', redis.call('PTTL', KEYS[1]), holder(KEYS[1]) or ''})
+  return {'refused', redis.call('PTTL', KEYS[1]), holder(KEYS[1]) or ''}
 end
 if freed and KEYS[3] then
   notifyAll(KEYS[3], KEYS[1], ARGV[1], ARGV[4])
 end
-return mine and 1 or withEviction(0)
+return mine and 1 or 0

@@ -10,6 +10,9 @@ import (
 
 // room returns how many requests may leave in the next flight, and why.
 func (l *lane) room(now instant) (int, admit.Reason) {
+	if len(l.queue) == 0 { // This is the usual case, which needs no further facts.
+		return 0, admit.QueueEmpty
+	}
 	facts := l.admitFacts(now)
 	return admit.Next(&facts, l.freeConnections)
 }

@@ -63,7 +63,7 @@ func (a *Aside) Run(ctx, stop context.Context, c *Client, e scripts.Eval, mayHan
 	if err != nil {
 		return nil, err
 	}
-	if server == nil || c.RenamesKeys.Load() {
+	if server == nil || c.RenamesKeys() {
 		return Run(ctx, c, e)
 	}
 	var answer any
@@ -104,7 +104,7 @@ func Run(ctx context.Context, c Commander, e scripts.Eval) (any, error) {
 }
 
 func runScript(ctx context.Context, process func(context.Context, redis.Cmder) error, e scripts.Eval, withSource bool) (any, error) {
-	cmd := &command{Cmd: redis.NewCmd(ctx, e.Command(withSource)...)}
+	cmd := &command{Cmd: *redis.NewCmd(ctx, e.Command(nil, withSource)...)}
 	cmd.SetFirstKeyPos(scripts.FirstKey)
 	cmd.settle(process(ctx, cmd))
 	if !withSource && isScriptMissing(cmd.Err()) {

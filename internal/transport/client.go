@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"sync/atomic"
 	"time"
 	"weak"
 
@@ -40,9 +39,6 @@ type Client struct {
 	Identity Identity
 
 	Type, InnerType string // for messages: the Go types of the program's value, and of the go-redis client in it
-
-	// RenamesKeys is set once a hook of a sharded client has renamed a key. The server of a key is not known then.
-	RenamesKeys atomic.Bool
 
 	hooks hookWatch
 }

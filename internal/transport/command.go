@@ -7,12 +7,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
 // A command is one copy of a request, or a probe in its place.
 type command struct {
-	*redis.Cmd
+	redis.Cmd
+	words      [10]any // has room for those of a free lock
 	flight     *flight
 	request    *Request
 	withSource bool // EVAL instead of EVALSHA
@@ -50,14 +52,14 @@ func (c *command) Args() []any {
 func (c *command) prepare(ctx context.Context) {
 	r := c.request
 	if r.Direct != nil { // It is safe to repeat, so it can be its own probe.
-		c.Cmd = redis.NewCmd(ctx, slices.Clone(r.Direct.Words)...)
+		c.Cmd = *redis.NewCmd(ctx, slices.Clone(r.Direct.Words)...)
 		return
 	}
-	words := r.Command(c.withSource)
+	words := r.Command(c.words[:], c.withSource)
 	if c.isProbe {
 		words[0], words[1] = "eval", probeScript
 	}
-	c.Cmd = redis.NewCmd(ctx, words...)
+	c.Cmd = *redis.NewCmd(ctx, words...)
 	c.SetFirstKeyPos(scripts.FirstKey)
 }
 
@@ -67,7 +69,7 @@ func (c *command) prepare(ctx context.Context) {
 type writeMark struct {
 	text   string
 	flight *flight
-	buffer [40]byte // for the bytes of a usual text
+	buffer [96]byte // for the bytes of a usual text
 }
 
 // MarshalBinary implements encoding.BinaryMarshaler.
@@ -100,7 +102,7 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 
 	c, waits := l.sender.client, f.replicas.Count > 0
 	client, lackedShards := c.Commander, c.lacksShards()
-	avoidsRing := f.isPipeline && l.sender.isClosedRing() && !c.RenamesKeys.Load()
+	avoidsRing := f.isPipeline && l.sender.isClosedRing() && !c.RenamesKeys()
 	if c.IsSharded() && (l.direct || waits || avoidsRing) {
 		client = l.server // The program's client would choose a server of its own.
 	}
@@ -127,11 +129,11 @@ func (f *flight) send(commands []command) (isMarkHidden bool) {
 
 // context returns the context that the hooks get for f.
 func (f *flight) context() context.Context {
-	s, ctx := f.lane.sender, detach(f.requests[0].Context)
+	s, ctx := f.lane.sender, f.requests[0].Context
 	if s.options.NoPipelining { // Nothing is shared, so there is nothing to learn.
-		return ctx
+		return detach(ctx)
 	}
-	f.ctx = watchedContext{ctx, &s.client.hooks}
+	f.ctx = watchedContext{backend.Detached{Context: ctx}, &s.client.hooks}
 	return &f.ctx
 }
 
@@ -142,7 +144,8 @@ var ErrRenamedKey = errors.New("a shard of the Ring is down, and a hook renames 
 // route of a key that a hook has renamed was not checked beforehand. Its errors stay, because the
 // clean-up has to get past NOSCRIPT.
 func (l *lane) voidMisrouted(commands []command, lacksShards bool) {
-	for _, c := range commands {
+	for i := range commands {
+		c := &commands[i]
 		key := c.request.Key()
 		if server, _ := l.sender.client.ServerOf(key); server != l.server {
 			c.SetErr(errors.New("the Ring has changed its shards"))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/lilith/distlock/internal/backend"
 	"github.com/lilith/distlock/internal/scripts"
 )
 
@@ -56,7 +57,7 @@ func (in *input) valueIn(ctx context.Context) any {
 	if _, isSpan := value.(interface{ IsRecording() bool }); isSpan || value == nil {
 		return nil
 	}
-	return detach(ctx).Value(in.key) // That hides the value by which package context finds a cancellation.
+	return context.WithoutCancel(ctx).Value(in.key) // That hides the value by which package context finds a cancellation.
 }
 
 // equal is == without its panic. A map or a slice equals nothing. Asking package reflect first would take several times as long.
@@ -65,9 +66,11 @@ func equal(a, b any) bool {
 	return a == b
 }
 
+func (n *naming) hasRenamed() bool { return n != nil && n.renames }
+
 // keysVary reports whether the hooks rename keys, and have read different values for different callers.
 func (n *naming) keysVary() bool {
-	return n != nil && n.renames && slices.ContainsFunc(n.inputs, func(in input) bool { return len(in.values) > 1 })
+	return n.hasRenamed() && slices.ContainsFunc(n.inputs, func(in input) bool { return len(in.values) > 1 })
 }
 
 // sameKeys reports whether the hooks name keys in the same way for a and b, as far as is known.
@@ -138,7 +141,7 @@ var goRedisPath = reflect.TypeFor[redis.Cmd]().PkgPath()
 
 // noteRenamed records that a hook has renamed a key.
 func (w *hookWatch) noteRenamed() {
-	if n := w.known.Load(); n == nil || !n.renames {
+	if !w.known.Load().hasRenamed() {
 		w.update(func(n *naming) { n.renames = true })
 	}
 }
@@ -163,9 +166,9 @@ func (w *hookWatch) noteValues(ctx context.Context, isAnswered bool) {
 	}
 }
 
-// A watchedContext is the context of a flight.
+// A watchedContext is the context of a flight. It has the values of a caller's context, and never ends.
 type watchedContext struct {
-	context.Context
+	backend.Detached
 	hooks *hookWatch
 }
 
@@ -182,6 +185,9 @@ func (c *Client) SameKeys(a, b context.Context) bool { return c.hooks.known.Load
 // KeysVary reports whether the client's hooks have been seen to rename keys, for callers that they can tell apart. Each request
 // then goes alone, as with NoPipelining. It never goes back to false.
 func (c *Client) KeysVary() bool { return c.hooks.known.Load().keysVary() }
+
+// RenamesKeys reports whether a hook of a sharded client has renamed a key. The server of a key is not known then.
+func (c *Client) RenamesKeys() bool { return c.IsSharded() && c.hooks.known.Load().hasRenamed() }
 
 // WithValuesOf returns kept with those values of ctx that the client's hooks have read so far. After a request with ctx,
 // the result names keys as ctx does, but neither reads ctx again nor keeps it in memory.

@@ -96,14 +96,14 @@ func (l *lane) isDemoted(r *Request, now instant) bool {
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed
 }
 
-// take removes up to size requests from the queue. If demoted attempts get a turn, the newest go first, because they
+// take moves up to size requests from the queue to taken, which is empty. If demoted attempts get a turn, the newest go first, because they
 // have the most time left. Early renewals follow even those.
-func (l *lane) take(size int, now instant) []*Request {
+func (l *lane) take(taken []*Request, size int, now instant) []*Request {
 	if l.demoted > 0 && !l.isDemoted(l.queue[l.demoted-1], now) {
 		l.demoted = 0 // The server has become quicker.
 	}
 	others, end := beforeEarly(l.queue), l.mayLeave(now)
-	taken, demoted, next := make([]*Request, 0, min(size, end)), l.queue[:l.demoted], l.demoted
+	demoted, next := l.queue[:l.demoted], l.demoted
 	for ; next < others && len(taken) < size; next++ {
 		if r := l.queue[next]; l.isDemoted(r, now) {
 			demoted = append(demoted, r)

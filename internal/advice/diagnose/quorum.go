@@ -33,12 +33,9 @@ func checkQuorum(ctx context.Context, n int, visits []*visit) (findings []distlo
 // noteMissingMajority adds to the finding of each failed lock that the quorum is lost, if it is. A risky one then
 // gets another id, because a team that accepts the failure of one node does not accept that of a majority.
 func noteMissingMajority(nodes []*examination) {
-	locked := 0
-	for _, e := range nodes {
-		if slices.ContainsFunc(e.visits, func(v *visit) bool { return v.locked }) {
-			locked++
-		}
-	}
+	locked := majority.Count(nodes, func(e *examination) bool {
+		return slices.ContainsFunc(e.visits, func(v *visit) bool { return v.locked })
+	})
 	if len(nodes) == 1 || locked >= majority.Of(len(nodes)) {
 		return
 	}

@@ -37,7 +37,7 @@ func (m *Monitor) FollowAddress(values context.Context, c EpochCheck) {
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
 	stale, now, client := &s.stale, clock.Now(), m.cfg.Client
-	if client.Kind == transport.Plain && !client.RenamesKeys.Load() && stale.detector.NeedsNewConnection(stale.dialedAt, now) {
+	if client.Kind == transport.Plain && stale.detector.NeedsNewConnection(stale.dialedAt, now) {
 		stale.dialedAt = now
 		go m.askAddress(values, s, NewEpochCheck(c.Key, c.riskPeriod), stale.detector.ID(), stale.leftID)
 	}
@@ -50,16 +50,15 @@ func (m *Monitor) askAddress(values context.Context, s *server, c EpochCheck, id
 	defer cancel()
 	c = c.WithReport()
 	c.admitsFormer = true
-	ask := func(conn *transport.Aside) (reply any, _ recovery.Replication) {
-		reply, _ = conn.Run(values, stop, m.cfg.Client, m.PollScript(c), false)
-		fields, _ := reply.([]any)
-		report, _ := scripts.At[any](fields, 1)
-		r, _ := parseReport(report, "")
-		return reply, r.Replication
+	ask := func(conn *transport.Aside) (scripts.Notes, recovery.Replication) {
+		reply, _ := conn.Run(values, stop, m.cfg.Client, m.PollScript(c), false)
+		_, notes := scripts.Open(reply)
+		r, _ := parseReport(notes.Report, "")
+		return notes, r.Replication
 	}
 	var conn transport.Aside
 	defer conn.Close()
-	reply, successor := ask(&conn)
+	notes, successor := ask(&conn)
 	hasReturned := leftID != "" && leftID != id && successor.ID == leftID
 	if successor.Predecessor != id && !hasReturned {
 		return
@@ -90,7 +89,7 @@ func (m *Monitor) askAddress(values context.Context, s *server, c EpochCheck, id
 	c.admitsFormer = false
 	run := func(e scripts.Eval) (any, error) { return conn.Run(values, stop, m.cfg.Client, e, false) }
 	s.pollConn.Close() // It leads to the old master. The next poll tells the leases.
-	if _, info := m.RecordReply(c, reply); info.Epoch.NeedsMarker() {
+	if info := m.RecordReply(c, notes); info.Epoch.NeedsMarker() {
 		_, _ = m.ResolveMarker(c, info.Epoch, run) // The pools cannot write it yet.
 	}
 	// Each refusal rids the pool of a connection. A quiet client would still have those when the detector forgets the old master.

@@ -29,10 +29,11 @@ type EpochCheck struct {
 	// quorum make that safe: see [recovery.Exempt]. It is usually nil.
 	Exempt *recovery.Epoch
 
-	// AsksEviction means that the reply must also tell whether the server evicts keys.
-	AsksEviction bool
+	// MayAskEviction is set for an acquisition. Once in each evictionInterval, its script then also tells
+	// whether the server evicts keys. A script that misses the key of its lease always tells that, but nobody
+	// misses an evicted record of Once.
+	MayAskEviction bool
 
-	isOn        bool          // false in the zero value
 	riskPeriod  time.Duration // see recovery.RiskPeriod
 	needsReport bool          // the script must make a report, even if the fingerprint matches
 
@@ -43,13 +44,15 @@ type EpochCheck struct {
 	admitsFormer bool // the script also runs on a master that has been replaced
 }
 
+const evictionInterval = time.Minute
+
 // NewEpochCheck returns the check for a script on key that is built now.
 func NewEpochCheck(key string, riskPeriod time.Duration) EpochCheck {
-	return EpochCheck{isOn: true, Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
+	return EpochCheck{Key: key, riskPeriod: riskPeriod, Made: clock.Now()}
 }
 
 // IsOn reports whether c checks anything.
-func (c EpochCheck) IsOn() bool { return c.isOn }
+func (c EpochCheck) IsOn() bool { return c.Made != 0 }
 
 // WithReport returns a copy of c for a script that is built now, and that makes a report whatever
 // the server's fingerprint is.
@@ -64,7 +67,7 @@ func (m *Monitor) policy(s *server, c EpochCheck) recovery.Policy {
 		RiskPeriod: c.riskPeriod, IsCluster: m.cfg.Client.Kind == transport.Cluster,
 		LastAnswer: s.lastAnswer, LastAsked: s.lastAsked, LastFailure: s.lastFailure,
 	}
-	if m.cfg.Client.RenamesKeys.Load() { // The answer may have been another shard's, so it shows no more than a failure.
+	if m.cfg.Client.RenamesKeys() { // The answer may have been another shard's, so it shows no more than a failure.
 		p.LastAnswer, p.LastAsked, p.LastFailure = 0, 0, max(s.lastAnswer, s.lastFailure)
 	}
 	return p
@@ -74,15 +77,15 @@ func (m *Monitor) policy(s *server, c EpochCheck) recovery.Policy {
 // Nearly all requests to a healthy server have the same ones, so they are not formatted each time.
 type cachedConditions struct {
 	riskPeriod time.Duration
-	word       scripts.Word
+	args       scripts.Words
 }
 
 // AddConditions returns the script e with a further argument, which has the conditions under which
-// the server may grant a lock. It returns e itself and false if c is the zero value, or if the
-// server does not support the recovery.
-func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, bool) {
+// the server may grant a lock. It returns e itself if c is the zero value, or if the server does not
+// support the recovery.
+func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) scripts.Eval {
 	if !c.IsOn() {
-		return e, false
+		return e
 	}
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
@@ -92,14 +95,15 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 	// replication, and from every request while that master is not trusted.
 	pollsReplicatedMaster := c.bypassesPool && s.history.IsReplicated()
 	isDistrusted := s.stale.detector.Trust(c.Made) != recovery.Trusted
+	asksEviction := c.MayAskEviction && !c.Made.Before(m.evictionDue)
 	needsReport := c.needsReport || pollsReplicatedMaster || isDistrusted
-	if s.cached.riskPeriod == c.riskPeriod && !needsReport && !needsRefresh && !c.AsksEviction {
-		return e.WithWord(s.cached.word), true
+	if s.cached.riskPeriod == c.riskPeriod && !needsReport && !needsRefresh && !asksEviction {
+		return e.WithWords(s.cached.args)
 	}
 	now := clock.Now()
 	state := s.history.State(now)
 	if state == recovery.Unsupported {
-		return e, false
+		return e
 	}
 	if needsRefresh {
 		s.setHistory(s.history.WithRefresh(now))
@@ -117,14 +121,15 @@ func (m *Monitor) AddConditions(c EpochCheck, e scripts.Eval) (scripts.Eval, boo
 		conditions.ServingIDs = append(conditions.ServingIDs, c.Exempt.RunID)
 	}
 	text := m.formatConditions(s, c, conditions)
-	if c.AsksEviction {
-		return e.With(text + " evictions"), true
+	if asksEviction {
+		m.evictionDue = now.Add(evictionInterval)
+		return e.With(text + " evictions")
 	}
-	word := scripts.NewWord(text)
+	args := scripts.Words{text}
 	if state == recovery.Serving && !needsReport && !needsRefresh && c.Exempt == nil {
-		s.cached = cachedConditions{c.riskPeriod, word}
+		s.cached = cachedConditions{c.riskPeriod, args}
 	}
-	return e.WithWord(word), true
+	return e.WithWords(args)
 }
 
 // ConditionsForRestore returns the formatted conditions for restore.lua. If known is still the current
@@ -139,14 +144,10 @@ func (m *Monitor) ConditionsForRestore(c EpochCheck, known *recovery.Epoch) stri
 	return m.formatConditions(s, c, conditions(m.policy(s, c), clock.Now()))
 }
 
-// formatConditions returns the conditions for the epoch check in lib/stamp.lua, whose code calls them
-// terms, and the fingerprint a stamp. The conditions are words of one string, because one argument
-// costs the server less than several:
+// formatConditions returns the conditions for the epoch check in lib/stamp.lua, which lists their words.
 //
-//	FINGERPRINT MIN-AGE MIN-AGE-IF-EMPTY [SERVING-ID ...] [not-FORMER-ID] [FAILOVER-QUERY]
-//
-// On the master with the replication ID FORMER-ID, the script fails with READONLY. That error makes
-// go-redis drop its connection to the replaced master. The caller holds m.mu.
+// They share one argument, so that an acquisition has at most ten words. To a longer command without a login, Redis does not
+// answer NOAUTH: it reports a protocol error and closes the connection (networking.c). The caller holds m.mu.
 func (m *Monitor) formatConditions(s *server, c EpochCheck, conditions recovery.Conditions) string {
 	const unknownLastSave = "1"  // matches no server, but has the script read LASTSAVE for its report
 	text := make([]byte, 0, 128) // on the stack
@@ -195,36 +196,33 @@ type ServerInfo struct {
 	isKnownMaster bool
 }
 
-// RecordReply takes the reply to a script with the check c. If the reply has the form
-// {'epoch', report, answer}, it records the report. It returns the script's own answer, and what the
-// reply shows of the server.
-func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerInfo) {
+// RecordReply takes the notes of the reply to a script with the check c, and records their report if they
+// have one. It returns what the reply shows of the server.
+func (m *Monitor) RecordReply(c EpochCheck, notes scripts.Notes) ServerInfo {
 	if !c.IsOn() {
-		return reply, ServerInfo{}
+		return ServerInfo{}
 	}
 	s := m.lockServer(c.Key)
 	defer m.mu.Unlock()
 	now := clock.Now()
 	// This comes afterwards, because a new epoch needs the last answer of the previous one.
 	defer func() { s.lastAnswer, s.lastAsked = now, max(s.lastAsked, c.Made) }()
-	fields, _ := reply.([]any)
-	if tag, _ := scripts.At[string](fields, 0); tag != "epoch" || len(fields) != 3 {
-		// There is no report, usually because the fingerprint has matched.
-		return reply, ServerInfo{
+	if notes.Report == nil { // usually because the fingerprint has matched
+		return ServerInfo{
 			Epoch: s.history.Current(), Warning: s.warning, Promotion: s.history.PromotionOf(c.Made),
 			Trust: s.stale.detector.Trust(now), isKnownMaster: true,
 		}
 	}
-	report, rejection := parseReport(fields[1], m.failoverQuery(s))
+	report, rejection := parseReport(notes.Report, m.failoverQuery(s))
 	if report.RunID == "" {
 		s.setUnsupported(rejection)
-		return fields[2], ServerInfo{Warning: s.warning, HasReport: true}
+		return ServerInfo{Warning: s.warning, HasReport: true}
 	}
 	history, epoch := s.history.WithReport(report, m.policy(s, c), c.Made, now)
 	if id := report.Replication.ID; id != "" && id == s.stale.detector.FormerID(now) {
 		// The replaced master has answered a request that was built before its successor was known.
 		// Record nothing, or the old master would become the current one again.
-		return fields[2], ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced, HasReport: true}
+		return ServerInfo{Epoch: epoch, ReplicationID: id, Trust: recovery.Replaced, HasReport: true}
 	}
 	// The watch's own connection may stay with the old master after the locks have moved to the new
 	// one. Its reports must not displace the new epoch.
@@ -233,12 +231,12 @@ func (m *Monitor) RecordReply(c EpochCheck, reply any) (answer any, info ServerI
 		s.setHistory(history)
 	}
 	m.observe(s, c, report.Replication, rejection)
-	info = ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true}
+	info := ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true}
 	if detector := s.stale.detector; detector.IsOf(report.Replication) {
 		info.Trust, info.isKnownMaster = detector.Trust(now), true
 		info.MayHaveMoved = detector.NeedsNewConnection(s.stale.dialedAt, now)
 	}
-	return fields[2], info
+	return info
 }
 
 // setUnsupported turns the recovery off for s. rejection is the server's error. miniredis gets no

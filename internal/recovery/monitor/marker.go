@@ -101,12 +101,11 @@ func (m *Monitor) readMarker(key string, e *recovery.Epoch, run runner) (marker 
 			answer, err := run(scripts.Date.EvalOn(name, e.ID()))
 			fields, _ := answer.([]any)
 			since, hasMarker := scripts.At[int64](fields, 0)
-			age, _ := scripts.At[int64](fields, 1)
 			otherID, isElsewhere := scripts.At[string](fields, 1)
 			lastErr = nil
 			switch {
 			case hasMarker:
-				return recovery.Marker{Since: since, Age: time.Duration(age) * time.Millisecond}, "", nil
+				return recovery.Marker{Since: since, Age: time.Duration(scripts.Number(fields, 1)) * time.Millisecond}, "", nil
 			case isElsewhere && otherID == e.Predecessor && m.wasMasterOf(key, otherID):
 				// The old master has answered, which is no fault of the name. Do not try the next
 				// name, or this process would write a second marker beside the shared one.
@@ -179,7 +178,7 @@ func (m *Monitor) taggedNames(prefix, key string) iter.Seq[string] {
 	const maxTags = 4096 // enough for a Cluster of several hundred masters
 	maxNames := 32       // enough for a proxy with ten shards
 	own, _ := m.cfg.Client.ServerOf(key)
-	knowsServers := m.cfg.Client.IsSharded() && own != nil && !m.cfg.Client.RenamesKeys.Load()
+	knowsServers := m.cfg.Client.IsSharded() && own != nil && !m.cfg.Client.RenamesKeys()
 	if knowsServers {
 		maxNames = 2 // The slot of the first name may be moving.
 	}

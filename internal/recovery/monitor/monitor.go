@@ -26,7 +26,7 @@ type Config struct {
 
 	// Query sends the script e, or the command direct unless that is nil, and waits for the answer.
 	// It uses the same connections as the locks, so it reaches the master that they reach.
-	Query func(ctx context.Context, e scripts.Eval, direct *transport.Direct) (any, error)
+	Query func(ctx context.Context, e scripts.Eval, direct *transport.Direct) (answer any, notes scripts.Notes, err error)
 }
 
 // A Monitor is one Locker's access to what is known about the servers behind one node. Its methods
@@ -38,6 +38,8 @@ type Monitor struct {
 	// own takes the place of shared.byServer once a hook has renamed a key of a sharded client. A key then
 	// says nothing about its server, so a poll for one Locker would not serve another. shared.mu guards it.
 	own map[transport.Server]*server
+
+	evictionDue clock.Instant // see EpochCheck.MayAskEviction; shared.mu guards it
 
 	isMarkerRejected atomic.Bool // this Locker has found no name under which it may write the marker of a promotion
 }
@@ -79,7 +81,7 @@ func (m *Monitor) lockServer(key string) *server {
 	id, _ := m.cfg.Client.ServerOf(key)
 	m.mu.Lock()
 	byServer := m.byServer
-	if m.cfg.Client.RenamesKeys.Load() {
+	if m.cfg.Client.RenamesKeys() {
 		byServer = m.own
 	}
 	s := byServer[id]
@@ -104,5 +106,8 @@ type runner = func(scripts.Eval) (any, error)
 // PoolRunner returns a runner that uses the connections of the locks. The client's hooks see the
 // values of ctx.
 func (m *Monitor) PoolRunner(ctx context.Context) runner {
-	return func(e scripts.Eval) (any, error) { return m.cfg.Query(ctx, e, nil) }
+	return func(e scripts.Eval) (any, error) {
+		answer, _, err := m.cfg.Query(ctx, e, nil)
+		return answer, err
+	}
 }

@@ -16,16 +16,9 @@ import (
 //
 // rejection is the server's error, or "". If the report has no RunID, the server has rejected INFO or lacks
 // its fields. Otherwise an error is about the failover query.
-func parseReport(value any, query string) (r recovery.Report, rejection string) {
-	fields, _ := value.([]any)
-	text := func(i int) string {
-		s, _ := scripts.At[string](fields, i)
-		return s
-	}
-	number := func(i int) int64 {
-		n, _ := scripts.At[int64](fields, i)
-		return n
-	}
+func parseReport(fields []any, query string) (r recovery.Report, rejection string) {
+	text := func(i int) string { return scripts.Text(fields, i) }
+	number := func(i int) int64 { return scripts.Number(fields, i) }
 	const maxAge = 100 * 365 * 24 * time.Hour // does not overflow an Instant; some services report the Unix time
 	r = recovery.Report{
 		RunID: text(0), Age: time.Duration(min(max(number(1), 0), maxAge.Milliseconds())) * time.Millisecond,

@@ -140,7 +140,8 @@ var sentinelClient = regexp.MustCompile(` name=sentinel-(\w+)-cmd age=\d+ idle=(
 // are 0 if the command fails.
 func (m *Monitor) countSentinels(ctx context.Context, key string) (active, listed int) {
 	server, _ := m.cfg.Client.ServerOf(key)
-	answer, _ := m.cfg.Query(ctx, scripts.Eval{}, &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}})
+	clientList := &transport.Direct{Server: server, Key: key, Words: []any{"client", "list", "type", "normal"}}
+	answer, _, _ := m.cfg.Query(ctx, scripts.Eval{}, clientList)
 	list, _ := answer.(string)
 	isActive := make(map[string]bool) // by ID, because a Sentinel that has restarted may have left a dead connection
 	for _, match := range sentinelClient.FindAllStringSubmatch(list, -1) {

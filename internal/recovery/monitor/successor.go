@@ -36,7 +36,7 @@ func (m *Monitor) seekSuccessor(s *server, riskPeriod time.Duration, l backend.W
 	go func() {
 		defer s.isSeeking.Store(false)
 		var replicas []transport.Server
-		if !m.cfg.Client.RenamesKeys.Load() { // If a hook renames keys, the slot of l.Key means nothing.
+		if !m.cfg.Client.RenamesKeys() { // If a hook renames keys, the slot of l.Key means nothing.
 			replicas = m.cfg.Client.ReplicasOf(l.Values, l.Key)
 		}
 		if len(replicas) == 0 {
@@ -66,7 +66,8 @@ func (m *Monitor) askReplica(
 	if reply, err := run(m.PollScript(c).WithoutKeys()); err == nil && reply != replicaReply {
 		s.successor.Store(&successor{replica, clock.Now()})
 		m.cfg.Client.ReloadSlots()
-		m.recordPoll(run, c, reply, onEpoch)
+		_, notes := scripts.Open(reply)
+		m.recordPoll(run, c, notes, onEpoch)
 	}
 }
 

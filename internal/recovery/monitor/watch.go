@@ -199,23 +199,24 @@ func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, a
 		defer cancel()
 	}
 	reply, err := s.pollConn.Run(l.Values, limit, m.cfg.Client, m.PollScript(c), mayHang)
+	answer, notes := scripts.Open(reply)
 	if stop.Err() != nil {
 		return
 	}
-	if reply == replicaReply {
+	if answer == replicaReply {
 		s.pollConn.Close() // The master was demoted, and a new connection may reach its successor.
 		return
 	}
 	if err != nil {
 		m.RecordFailure(c)
 		m.seekSuccessor(s, riskPeriod, l, onEpoch)
-		m.observeWhileClusterIsDown(c, reply)
+		m.observeWhileClusterIsDown(c, notes.Report)
 		if transport.HasCode(err, "READONLY") { // The address may have returned to the former master.
 			m.FollowAddress(l.Values, c)
 		}
 		return
 	}
-	info := m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch)
+	info := m.recordPoll(m.PoolRunner(l.Values), c, notes, onEpoch)
 	if info.MayHaveMoved {
 		m.FollowAddress(l.Values, c)
 	}
@@ -232,8 +233,7 @@ func (m *Monitor) poll(s *server, riskPeriod time.Duration, l backend.Watched, a
 
 // PollScript returns watch.lua with the conditions of c. The script changes nothing on the server.
 func (m *Monitor) PollScript(c EpochCheck) scripts.Eval {
-	e, _ := m.AddConditions(c, scripts.Watch.EvalOn(c.Key))
-	return e
+	return m.AddConditions(c, scripts.Watch.EvalOn(c.Key))
 }
 
 // pollThroughPool polls on the connections that the locks use. It returns the epoch of the master
@@ -243,11 +243,11 @@ func (m *Monitor) pollThroughPool(l backend.Watched, riskPeriod time.Duration, o
 		m.cfg.Client.FindMaster(l.Values) // The Sentinels know a new master before they announce it.
 	}
 	c := NewEpochCheck(l.Key, riskPeriod).WithReport()
-	reply, err := m.PoolRunner(l.Values)(m.PollScript(c))
-	if err != nil || reply == replicaReply {
+	answer, notes, err := m.cfg.Query(l.Values, m.PollScript(c), nil)
+	if err != nil || answer == replicaReply {
 		return nil
 	}
-	info := m.recordPoll(m.PoolRunner(l.Values), c, reply, onEpoch)
+	info := m.recordPoll(m.PoolRunner(l.Values), c, notes, onEpoch)
 	if info.MayHaveMoved { // The watch's own connection may have reached the successor, whose reports the detector ignores.
 		m.FollowAddress(l.Values, c)
 	}
@@ -257,8 +257,8 @@ func (m *Monitor) pollThroughPool(l backend.Watched, riskPeriod time.Duration, o
 // recordPoll records the reply to a poll, and calls onEpoch with the server's epoch. If that is a new
 // promotion, it first reads the marker with run, because a restoration needs the marker's time. If
 // the marker cannot be read, the leases learn nothing until a later poll succeeds.
-func (m *Monitor) recordPoll(run runner, c EpochCheck, reply any, onEpoch func(*recovery.Epoch)) ServerInfo {
-	_, info := m.RecordReply(c, reply)
+func (m *Monitor) recordPoll(run runner, c EpochCheck, notes scripts.Notes, onEpoch func(*recovery.Epoch)) ServerInfo {
+	info := m.RecordReply(c, notes)
 	epoch := info.Epoch
 	if epoch.NeedsMarker() {
 		epoch, _ = m.ResolveMarker(c, epoch, run)
@@ -269,16 +269,16 @@ func (m *Monitor) recordPoll(run runner, c EpochCheck, reply any, onEpoch func(*
 	return info
 }
 
-// observeWhileClusterIsDown is called when a poll has failed. reply is nil, unless the master has
+// observeWhileClusterIsDown is called when a poll has failed. fields is nil, unless the master has
 // answered CLUSTERDOWN and the transport has repeated the poll without its key.
 //
 // Such a master may be on the losing side of a partition, so the detector needs its report. But its
 // epoch is not recorded: that would start the pause while holders cannot write their keys.
-func (m *Monitor) observeWhileClusterIsDown(c EpochCheck, reply any) {
-	if fields, _ := reply.([]any); len(fields) == 3 {
+func (m *Monitor) observeWhileClusterIsDown(c EpochCheck, fields []any) {
+	if fields != nil {
 		s := m.lockServer(c.Key)
 		defer m.mu.Unlock()
-		report, rejection := parseReport(fields[1], m.failoverQuery(s))
+		report, rejection := parseReport(fields, m.failoverQuery(s))
 		m.observe(s, c, report.Replication, rejection)
 	}
 }

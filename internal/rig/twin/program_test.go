@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -165,6 +166,7 @@ func (g *generator) acquire(lock, token string) step {
 	count := pick(g, 3, 3, 3, 3, 3, 2, 1)
 	args := g.guard(token, g.ttl(), g.hint())
 	if count > 1 && g.below(4) == 0 {
+		args = append(args, slices.Repeat([]any{scripts.None}, scripts.ContendArgs-1-len(args))...)
 		args = append(args, pick(g, entries...), pick[any](g, 0, int64(1e10)), g.ttl(), 0, pick(g, scripts.Yield, scripts.None))
 		return g.script(scripts.Contend, append(keys[:count], scripts.QueueKey(lock)), args...)
 	}
@@ -177,7 +179,8 @@ func (g *generator) acquire(lock, token string) step {
 // guard adds the arguments of a restart guard, or none.
 func (g *generator) guard(args ...any) []any {
 	if g.isRedis && g.below(2) == 1 {
-		args = append(args, pick(g, g.runID, scripts.None, "c0ffee"), pick(g, scripts.None, "0", "-3", "100000"))
+		args = append(args, scripts.None) // of the recovery
+		args = append(args, pick(g, g.runID, scripts.None, "c0ffee"), pick(g, scripts.Never, "0", "-3", "100000"))
 	}
 	return args
 }

@@ -1,4 +1,4 @@
--- readDeciders answers the failover query, which is a word of the conditions in terms. It tells what a master knows of
+-- readDeciders answers the failover query, which is a word of the conditions. It tells what a master knows of
 -- the Sentinels or the other masters, which can start a failover. info is its INFO replication. The queries are:
 --
 --   'ask-sentinels'        the number of its Sentinels. Lockers subscribe by pattern, so they are not counted
@@ -6,7 +6,7 @@
 --   'ask-masters-if-late'  the same if a replica lags, and otherwise 0. CLUSTER NODES costs much
 --
 -- The result is 0 without such a word, and a text if the server rejects the command.
-local function readDeciders(terms, info)
+local function readDeciders(conditions, info)
   local function ask(...)
     local isChecked, isAllowed = pcall(redis.acl_check_cmd, ...) -- A refused command would add to the ACL LOG.
     if isChecked and not isAllowed then
@@ -15,7 +15,7 @@ local function readDeciders(terms, info)
     return redis.pcall(...)
   end
 
-  local question = string.match(terms, ' ask%-(%S+)')
+  local question = string.match(conditions, ' ask%-(%S+)')
   if question == 'sentinels' then
     local answer = ask('PUBSUB', 'NUMSUB', '__sentinel__:hello')
     return answer.err or answer[2] or 0

@@ -1,19 +1,14 @@
+-- Notes the policy of a server that has evicted keys and would do so again. That costs as much as a lock, so scripts do
+-- it only for a key that is missing, or when they are asked to.
+
 --#include lib/run.lua
 
--- withEviction returns answer, or {'evicts', the policy, answer} if the server has evicted keys and would do so again.
--- That costs as much as a lock, so scripts call it only for a key that is missing, or when they are asked to.
-local function withEviction(answer)
-  local isChecked, isAllowed = pcall(redis.acl_check_cmd, 'INFO', 'stats') -- A refused command would add to the ACL LOG.
-  if isChecked and not isAllowed then
-    return answer
-  end
-  if not infoField(redis.pcall('INFO', 'stats'), '\nevicted_keys:', '^[1-9]') then
-    return answer
-  end
+local isChecked, isAllowed = pcall(redis.acl_check_cmd, 'INFO', 'stats') -- A refused command would add to the ACL LOG.
+if (isAllowed or not isChecked) and infoField(redis.pcall('INFO', 'stats'), '\nevicted_keys:', '^[1-9]') then
   local info = redis.pcall('INFO', 'memory')
   local policy = infoField(info, '\nmaxmemory_policy:', '^[%w-]+')
-  if not policy or policy == 'noeviction' or infoField(info, '\nmaxmemory:', '^0') then
-    return answer
+  if policy and policy ~= 'noeviction' and not infoField(info, '\nmaxmemory:', '^0') then
+    notes = notes or {}
+    notes.evicts = policy
   end
-  return {'evicts', policy, answer}
 end

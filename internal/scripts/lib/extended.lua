@@ -3,9 +3,8 @@
 if ARGV[7] then
   --#include lib/replicas.lua
   local info = redis.pcall('INFO', 'replication') -- An error must not fail the extension.
-  local tooMany = type(info) == 'string' and tooManyReplicas(info, ARGV[7])
-  if tooMany then
-    return {'no-majority', tooMany, 1}
+  if type(info) == 'string' then
+    noteReplicas(info, ARGV[7])
   end
 end
 return 1

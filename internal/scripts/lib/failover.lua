@@ -1,8 +1,7 @@
 -- The failover guard. It ends the script until this server has been the master of a majority, without a loss of
 -- data, for the time of the guard. All leases that it may lack are over by then: see design/failover.md.
 --
--- KEYS  last: the marker, which is then removed from the local variable KEYS
--- ARGV  the last two: the guard in ms, negated for a trial lock, and MinReplicas
+-- The marker is the last of KEYS, and is removed from there. guard is in ms, and negated for a trial lock. needed is MinReplicas.
 --
 -- The answer is then {'guarded', ms until it grants, guard}, or {'alone', its replicas, guard} if those are too
 -- few. guard is the one that applies, in ms. If INFO counts enough replicas but lists none, the answer is
@@ -11,7 +10,7 @@
 --#include lib/marker.lua
 --#include lib/replicas.lua
 
-local markerKey, guard, needed = KEYS[#KEYS], ARGV[#ARGV - 1] + 0, ARGV[#ARGV] + 0
+local markerKey = KEYS[#KEYS]
 -- A trial lock protects no lease, so its guard is never stored: a typo in it would stop all other processes.
 local isTrial = guard < 0
 guard = math.abs(guard)

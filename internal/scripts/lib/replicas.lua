@@ -23,10 +23,12 @@ local function countReplicas(info)
   return count, hasPlaceholder
 end
 
--- tooManyReplicas returns their number if the master and needed replicas are no majority of the servers, and
--- otherwise nil. The script then wraps an answer that grants or extends: {'no-majority', replicas, answer}.
-local function tooManyReplicas(info, needed)
+-- noteReplicas notes their number if the master and needed replicas are no majority of the servers.
+local function noteReplicas(info, needed)
   local connected = tonumber(string.match(info, 'connected_slaves:(%d+)') or 0)
   local replicas = connected > 2 * needed and countReplicas(info) or 0 -- Spare most grants the exact count.
-  return replicas > 2 * needed and replicas or nil
+  if replicas > 2 * needed then
+    notes = notes or {}
+    notes.replicas = replicas
+  end
 end

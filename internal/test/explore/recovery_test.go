@@ -279,10 +279,8 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 
 // withoutEpoch returns an answer without the report on the node's process.
 func withoutEpoch(value any) any {
-	if wrapped, _ := value.([]any); len(wrapped) == 3 && wrapped[0] == "epoch" {
-		return wrapped[2]
-	}
-	return value
+	answer, _ := scripts.Open(value)
+	return answer
 }
 
 // isForCompletion reports whether r puts a key back so that its holder can repeat a completion. It names the tombstone of

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lilith/distlock/internal/rig/twin"
+	"github.com/lilith/distlock/internal/scripts"
 )
 
 // This file has what a master shows of its replicas and its Sentinels, and which master a connection leads to. The times are
@@ -83,8 +84,7 @@ func (n *node) listedReplicas() (listed []twin.Replica) {
 
 // noteReport is called with each answer of n.
 func (n *node) noteReport(r *request, value any) {
-	fields, _ := value.([]any)
-	if isReport := len(fields) == 3 && fields[0] == "epoch"; !isReport || r.process.index > 0 {
+	if _, notes := scripts.Open(value); notes.Report == nil || r.process.index > 0 {
 		return
 	}
 	now := n.w.now()

@@ -39,11 +39,8 @@ type witness struct {
 }
 
 func (s *witness) note(r *request, value any, now time.Duration) {
+	value = withoutEpoch(value)
 	fields, _ := value.([]any)
-	for len(fields) == 3 && (fields[0] == "epoch" || fields[0] == "evicts") {
-		value = fields[2]
-		fields, _ = value.([]any)
-	}
 	switch {
 	case (r.script == "extend" || r.script == "restore") && value == int64(1):
 		lease, _ := time.ParseDuration(r.argv[1] + "ms")

@@ -72,7 +72,7 @@ var forChecks = []Mutant{
 	},
 	{
 		Name: "reader-joins-a-writer",
-		File: "internal/scripts/share.lua", Old: "return err or epoch", New: "return 0 or epoch",
+		File: "internal/scripts/share.lua", Old: "return err or {", New: "return 0 or {",
 	},
 	{
 		Name: "acquire-deletes-foreign-data",

@@ -63,7 +63,7 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "lost-reader-is-extended", Breaks: "I15",
-		File: "internal/scripts/extend_share.lua", Old: "withEviction(0)", New: "1",
+		File: "internal/scripts/extend_share.lua", Old: "return 0", New: "return 1",
 		Test: explorer + "readers-quorum",
 	},
 	{
@@ -125,12 +125,12 @@ var forExplorer = []Mutant{
 	},
 	{
 		Name: "doubt-is-ignored", Breaks: "I2, rising tokens",
-		File: "internal/node/acquire.go", Old: "reply.Clock = counter", New: "",
+		File: "internal/node/acquire.go", Old: "= x.notes.Clock,", New: "= 0,",
 		Test: explorer + "turns-two-nodes",
 	},
 	{
 		Name: "latest-clock-decides", Breaks: "I2, rising tokens",
-		File: "internal/quorum/fencing.go", Old: "return candidate.earliest", New: "return readings[len(readings)-1].earliest",
+		File: "internal/quorum/fencing.go", Old: "return candidate.earliest\n", New: "return readings[len(readings)-1].earliest",
 		Test: explorer + "turns-three-nodes",
 	},
 	{

@@ -10,7 +10,7 @@ const (
 var inFailoverGuard = []Mutant{
 	{
 		Name: "failover-guard-ignored", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/guard.lua", Old: "if ARGV[6] then", New: "if ARGV[6] and not table.remove(KEYS) then",
+		File: "internal/scripts/lib/guard.lua", Old: "ARGV[8] ~= 'none' then", New: "ARGV[8] ~= 'none' and not table.remove(KEYS) then",
 		Test: explorer + "failover-quorum",
 	},
 	{

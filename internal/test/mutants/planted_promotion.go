@@ -136,7 +136,7 @@ var inPromotion = []Mutant{
 	},
 	{
 		Name: "promotion-is-as-old-as-its-process", Breaks: "rule 7",
-		File: restoreScript, Old: "micros() / 1000 - ARGV[11]", New: "3600000",
+		File: restoreScript, Old: "micros() / 1000 - ARGV[10]", New: "3600000",
 		Test: explorer + "promotion-of-permits",
 	},
 	{
@@ -161,7 +161,7 @@ var onOldMaster = []Mutant{
 	// What follows from the verdict.
 	{
 		Name: "replaced-master-grants", Breaks: "rule 1",
-		File: "internal/node/exchange.go", Old: "withhold(reply)", New: "reply",
+		File: "internal/node/recovery.go", Old: "r.trust != recovery.Trusted &&", New: "false &&",
 		Test: explorer + "sentinels-and-callers",
 	},
 	{

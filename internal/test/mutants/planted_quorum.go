@@ -147,7 +147,7 @@ var inQuorum = []Mutant{
 	},
 	{
 		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
-		File: "internal/recovery/monitor/epoch.go", Old: "if !c.IsOn() {\n\t\treturn e,", New: "if !c.IsOn() || m.cfg.InQuorum {\n\t\treturn e,",
+		File: "internal/recovery/monitor/epoch.go", Old: "if !c.IsOn() {\n\t\treturn e", New: "if !c.IsOn() || m.cfg.InQuorum {\n\t\treturn e",
 		Test: explorer + "restart-of-all",
 	},
 	{

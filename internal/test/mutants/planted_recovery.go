@@ -22,7 +22,7 @@ var inRecovery = []Mutant{
 	},
 	{
 		Name: "any-stamp-holds", Breaks: "I1, one owner",
-		File: "internal/scripts/lib/stamp.lua", Old: "saved == stamp + 0", New: "stamp ~= '1'",
+		File: "internal/scripts/lib/stamp.lua", Old: "saved == lastSave + 0", New: "lastSave ~= '1'",
 		Test: explorer + "restart-of-readers",
 	},
 	{

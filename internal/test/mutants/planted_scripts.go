@@ -34,7 +34,7 @@ var inScripts = []Mutant{
 	},
 	{
 		Name: "counter-stands-still", Breaks: "I2, I3",
-		File: "internal/scripts/lib/raise.lua", Old: "return raised, clock", New: "return 1, clock",
+		File: "internal/scripts/lib/raise.lua", Old: "return raised\n", New: "return 1\n",
 		Test: explorer + "overtaken",
 	},
 	{
@@ -71,7 +71,7 @@ var inScripts = []Mutant{
 	},
 	{
 		Name: "extend-confirms-a-lost-lock", Breaks: "I6",
-		File: "internal/scripts/extend.lua", Old: "owner} or 0)", New: "owner} or 1)",
+		File: "internal/scripts/extend.lua", Old: "owner} or 0", New: "owner} or 1",
 		Test: explorer + "resume",
 	},
 	{

@@ -36,7 +36,7 @@ var forTenants = []Mutant{
 	},
 	{
 		Name: "request-ids-end-all-pipelines", Breaks: "rule 10, never worse than a plain lock",
-		File: "internal/transport/hooks.go", Old: "n != nil && n.renames && ", New: "n != nil && ",
+		File: "internal/transport/hooks.go", Old: "n.hasRenamed() && ", New: "n != nil && ",
 		Test: inTimeouts + "TestCallsShareTheirPipelinesAndQueuesUnlessTheContextNamesTheKeys",
 	},
 }

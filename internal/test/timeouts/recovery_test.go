@@ -472,7 +472,7 @@ func TestARestorationThatArrivesAfterTheReleaseSetsNothing(t *testing.T) {
 		time.Sleep(700 * time.Millisecond)
 		_ = h.Release(background)
 		late := <-hook.first
-		copy(late, scripts.Restore.EvalOn("k").Command(true)[:2]) // The new server lacks the script.
+		copy(late, scripts.Restore.EvalOn("k").Command(nil, true)[:2]) // The new server lacks the script.
 		s.Do(late...)
 		require.Nil(t, s.Do("GET", "k"))
 	})

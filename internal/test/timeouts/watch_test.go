@@ -399,7 +399,7 @@ func TestTheContextOfACallIsNotReadOnceItsLeaseHasEnded(t *testing.T) {
 func TestTheWatchWritesTheMarkerAlthoughItsFirstTryHasFailed(t *testing.T) {
 	for name, answer := range map[string]string{"an error": "-OOM command not allowed when used memory > 'maxmemory'.\r\n", "no answer": ""} {
 		redistest.RunVirtual(t, name, func(t *testing.T) {
-			s, date := redistest.Start(t), fmt.Sprint(scripts.Date.EvalOn("k").Command(false)[1])
+			s, date := redistest.Start(t), fmt.Sprint(scripts.Date.EvalOn("k").Command(nil, false)[1])
 			failsUntil := time.Now().Add(3 * time.Second)
 			addr := redistest.NewFilter(t, s.Addr(), func(request []string, forward func([]string) string) string {
 				if len(request) > 1 && request[1] == date && time.Now().Before(failsUntil) {

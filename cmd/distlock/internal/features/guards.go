@@ -77,7 +77,7 @@ func tryRestartGuard(t *trial) verdict {
 func readFailoverGuard(t *trial) verdict {
 	call := node.InspectGuard(&backend.InspectRequest{Limits: t.target.Limits(), Key: t.cfg.KeyPrefix + t.key}, t.target.Config)
 	running, failure := t.askNodes(call, func(r node.Reply) bool {
-		isOver, isPausing := r.Outcome == backend.Granted && r.IsUsed, r.Outcome == backend.Abstained && r.VotesIn > 0
+		isOver, isPausing := r.Outcome == backend.Granted && r.Details().IsUsed, r.Outcome == backend.Abstained && r.VotesIn > 0
 		return isOver || isPausing
 	})
 	var pause time.Duration
