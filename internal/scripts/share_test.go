@@ -1,6 +1,8 @@
 package scripts_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -139,6 +141,30 @@ func TestSurveyReadsEachPermit(t *testing.T) {
 		r.expect(0, share(reader, short, scripts.None))
 		r.do(set(keys[2], other, long)...)
 		r.expect([]any{reader, within(short), "", -2, other, within(long)}, call{scripts.Survey, "", keys, nil})
-		r.expect([]any{reader, within(short), "", -2}, call{scripts.Survey, "", keys, []any{1}})
+		r.expect([]any{[]any{1}}, call{scripts.Survey, "", keys, []any{2}})
+		r.expect([]any{reader, within(short)}, call{scripts.Survey, "", keys[:1], []any{2}})
+	})
+}
+
+// A script blocks the server, so the holders of a large semaphore must not cost a command each.
+func TestSurveyFindsTheFreePermitsAmongManyInFewCommands(t *testing.T) {
+	const permits, mostCommands = 1000, 200
+	limited := fmt.Sprintf(`local redis = (function(real, left)
+	  local function counted(call) return function(...) left = left - 1 assert(left >= 0, 'too many commands') return call(...) end end
+	  return {call = counted(real.call), pcall = counted(real.pcall)}
+	end)(redis, %d)
+	`, mostCommands)
+	onEachServer(t, func(t *testing.T, s server) {
+		s.prelude += limited
+		r, free := &runner{T: t, server: s}, []any{31, 32, 500, permits - 1}
+		r.do("FLUSHALL")
+		keys := make([]string, permits)
+		for i := range keys {
+			if keys[i] = scripts.PermitKey(lock, i); !slices.Contains(free, any(i)) {
+				r.do(set(keys[i], other, long)...)
+			}
+		}
+		r.expect([]any{free}, call{scripts.Survey, "", keys, []any{8}})
+		r.expect([]any{free[:3]}, call{scripts.Survey, "", keys, []any{3}})
 	})
 }

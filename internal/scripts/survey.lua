@@ -1,10 +1,11 @@
 -- survey: read the permits of a semaphore.
 --
 -- KEYS  the permits; only one while a Cluster moves the slot
--- ARGV  1 after how many free permits to stop, or 'none'   2 and 3, with a failover guard: its length and MinReplicas, see lib/failover.lua
+-- ARGV  1 how many free permits are enough, or 'none'
+--       2 and 3, with a failover guard: its length and MinReplicas, see lib/failover.lua
 --
--- Returns two values for each key that it has read: its owner's token or '', and its PTTL, which is -2
--- if it is free.
+-- Returns two values for each key: its owner's token or '', and its PTTL, which is -2 if it is free. But if ARGV[1] is a
+-- number and any permit is free, the answer is {{the positions of the first free keys, from 0}}.
 
 -- A caller that finds all permits held makes no attempt. So start the guard here, or it would begin only
 -- when a permit is free.
@@ -13,16 +14,29 @@ if ARGV[2] then
   --#include lib/failover.lua
 end
 
+-- Nobody needs to know the holders if a permit is free. One EXISTS passes over many of them.
+local STRIDE = 32
+local free, enough = {}, tonumber(ARGV[1]) or 0
+for first = 1, #KEYS, STRIDE do
+  local last = math.min(first + STRIDE - 1, #KEYS)
+  if #free < enough and redis.call('EXISTS', unpack(KEYS, first, last)) <= last - first then
+    for i = first, last do
+      if #free < enough and redis.call('EXISTS', KEYS[i]) == 0 then
+        free[#free + 1] = i - 1
+      end
+    end
+  end
+end
+if #free > 0 then
+  return {free}
+end
+
 --#include lib/holder.lua
 
-local permits, missing = {}, tonumber(ARGV[1]) or #KEYS
+local permits = {}
 for i, key in ipairs(KEYS) do
   local left = redis.call('PTTL', key)
   permits[2 * i - 1] = left ~= -2 and holder(key) or ''
   permits[2 * i] = left
-  missing = left == -2 and missing - 1 or missing
-  if missing == 0 then
-    break
-  end
 end
 return permits
