@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/scripts"
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
@@ -86,5 +88,28 @@ func TestAPermitPassesAWaiterForThePlainLockWithoutWakingIt(t *testing.T) {
 		held, got := r.holdAll(4), r.startWaiters(1, 4)
 		require.LessOrEqual(t, r.scriptsOf(func() { require.NoError(t, held[3].Release(background)) }), 3)
 		require.Len(t, got, 1)
+	})
+}
+
+func TestAPermitThatOneNodeLacksCostsNoSecondSurvey(t *testing.T) {
+	const permits, nodes = 20, 3
+	redistest.Virtual(t, func(t *testing.T) {
+		r := newFixture(t, nodes)
+		r.holdAll(permits)
+		time.Sleep(100 * time.Millisecond)
+		for i, s := range r.servers { // So each answer has a free permit, and none of those has a majority.
+			s.Do("DEL", scripts.PermitKey("k", 1+i))
+		}
+		var surveys atomic.Int32
+		cfg := neverPolls
+		cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
+			if e.Op == "inspect" {
+				surveys.Add(1)
+			}
+		}}
+		_, err := r.locker(cfg).TryAcquire(background, "k", distlock.WithPermits(permits))
+		require.ErrorIs(t, err, distlock.ErrHeld)
+		time.Sleep(100 * time.Millisecond)
+		require.EqualValues(t, nodes, surveys.Load())
 	})
 }

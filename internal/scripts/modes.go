@@ -9,7 +9,7 @@ const (
 )
 
 // SurveyGuardArgs is the place of the failover guard's arguments in survey.lua.
-const SurveyGuardArgs = 2
+const SurveyGuardArgs = 3
 
 // The modes are the arguments that choose what a script does. The head of the script explains them.
 const (

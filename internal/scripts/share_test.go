@@ -141,8 +141,9 @@ func TestSurveyReadsEachPermit(t *testing.T) {
 		r.expect(0, share(reader, short, scripts.None))
 		r.do(set(keys[2], other, long)...)
 		r.expect([]any{reader, within(short), "", -2, other, within(long)}, call{scripts.Survey, "", keys, nil})
-		r.expect([]any{[]any{1}}, call{scripts.Survey, "", keys, []any{2}})
-		r.expect([]any{reader, within(short)}, call{scripts.Survey, "", keys[:1], []any{2}})
+		r.expect([]any{[]any{1}}, call{scripts.Survey, "", keys, []any{2, 1}})
+		r.expect([]any{reader, within(short), "", -2, other, within(long)}, call{scripts.Survey, "", keys, []any{2, scripts.None}})
+		r.expect([]any{reader, within(short)}, call{scripts.Survey, "", keys[:1], []any{2, 1}})
 	})
 }
 
@@ -164,7 +165,7 @@ func TestSurveyFindsTheFreePermitsAmongManyInFewCommands(t *testing.T) {
 				r.do(set(keys[i], other, long)...)
 			}
 		}
-		r.expect([]any{free}, call{scripts.Survey, "", keys, []any{8}})
+		r.expect([]any{free}, call{scripts.Survey, "", keys, []any{8, 1}})
 		r.expect([]any{free[:3]}, call{scripts.Survey, "", keys, []any{3}})
 	})
 }

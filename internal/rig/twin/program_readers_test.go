@@ -44,7 +44,7 @@ func (g *generator) nextWithReaders() step {
 		keys := []any{waiting, lock, queue}[:pick(g, 3, 3, 2, 1)]
 		return g.script(scripts.Withdraw, keys, pick(g, waiterTokens...), pick(g, scripts.AsReader, scripts.AsWriter))
 	case 11:
-		return g.script(scripts.Survey, []any{lock, permit, scripts.PermitKey(lock, 2)}[:1+g.below(3)], pick(g, scripts.None, "2"))
+		return g.script(scripts.Survey, []any{lock, permit, scripts.PermitKey(lock, 2)}[:1+g.below(3)], pick(g, scripts.None, "1", "2"))
 	case 12:
 		return g.script(scripts.Recognize, []any{pick(g, lock, lock, permit, waiting, scripts.FenceKey(lock))}, scripts.None)
 	case 13:
