@@ -9,6 +9,11 @@ import (
 // allocates nothing when a value is read, which go-redis does for each request.
 type Detached struct{ context.Context }
 
+// Deadline implements [context.Context].
 func (Detached) Deadline() (time.Time, bool) { return time.Time{}, false }
-func (Detached) Done() <-chan struct{}       { return nil }
-func (Detached) Err() error                  { return nil }
+
+// Done implements [context.Context].
+func (Detached) Done() <-chan struct{} { return nil }
+
+// Err implements [context.Context].
+func (Detached) Err() error { return nil }
