@@ -161,7 +161,7 @@ func TestReplicasFailIfNoneConfirms(t *testing.T) {
 func TestTheRestartGuardFailsIfItPassesANewServerOrAMajorityRejectsIt(t *testing.T) {
 	t.Parallel()
 	servers := redistest.StartN(t, 3)
-	seemsOld := rewriting(t, servers[0], "uptime >= tonumber(ARGV[5])", "true", redistest.IsScript)
+	seemsOld := rewriting(t, servers[0], "uptime >= tonumber(ARGV[6])", "true", redistest.IsScript)
 	checkFeaturesOf(t, "--node", seemsOld, "--restart-guard", "1h").requireResults(t, results{"guard": "fails"})
 
 	flags := []string{"--restart-guard", "1h", "--node", servers[0].Addr()}
