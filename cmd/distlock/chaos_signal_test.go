@@ -3,6 +3,7 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -31,7 +32,8 @@ func TestAnInterruptedSimulationWritesAReport(t *testing.T) {
 	dir := t.TempDir()
 	s := startSession(t, "sh", "-c", `cd "$1" && shift && exec "$@"`, "sh", dir, binary,
 		"chaos", "--simulate", "--seed", "1", "--seeds", "1000000", "--jobs", "1")
-	for !strings.Contains(s.line(), " of 1000000 seeds") {
+	// A run with fewer than ten leases is inconclusive.
+	for enough := regexp.MustCompile(` of 1000000 seeds .* \d{2,} leases`); !enough.MatchString(s.line()); {
 	}
 	s.signal(syscall.SIGINT)
 	stdout, _ := s.endsWith(0)
