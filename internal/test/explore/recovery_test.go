@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -244,9 +245,10 @@ func (w *world) noteVote(r *request, before []entry, value any) {
 
 // Rule 2 for a restart: the node grants nothing in its pause, unless it has loaded data and a node of its quorum that is past
 // its own has found the lock free. Rule 8 for a restart: it takes back only a lease from before the end of that pause which it
-// has not confirmed since, and none after which it has had another writer.
+// has not confirmed since, and none after which it has had another writer. Rule 8 holds in the same way for a replica that has
+// copied the loss and was then promoted.
 func (w *world) checkRecovery(r *request, before []entry, value any) {
-	b := r.node.reboot
+	b := cmp.Or(r.node.reboot, r.node.copiedReboot)
 	w.noteVote(r, before, value)
 	for _, e := range newLocks(r.node.stored, before) { // those that are gone
 		if w.replacesEarlierOwner(r, e) { // That owner had lost its lease before, and learns it after the pause.
@@ -266,7 +268,7 @@ func (w *world) checkRecovery(r *request, before []entry, value any) {
 		case r.script == "restore" && slices.ContainsFunc(b.writers, isOwner) && !b.hasTwoMarkers():
 			w.violate("rule 8: %v has restored a key after another owner", r)
 		case b == nil || !isGrant:
-		case b.isPausing() && (len(b.loaded) == 0 || !w.token(e.value).isSeenFree):
+		case r.node.reboot.isPausing() && (len(b.loaded) == 0 || !w.token(e.value).isSeenFree):
 			w.violate("rule 2: %v has got a key from a node in its pause", r)
 		case !e.isMember:
 			b.writers = append(b.writers, e)
