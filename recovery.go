@@ -57,11 +57,7 @@ func (a *acquisition) waitOutPauses(res backend.AcquireResult) backend.AcquireRe
 		if a.stage == inQueue {
 			a.waiter.NotePause(clock.Now().Add(res.Pause))
 		}
-		select {
-		case <-time.After(res.Pause):
-		case <-a.ctx.Done():
-		case <-a.l.open.Done():
-		}
+		a.l.sleep(a.ctx, res.Pause, nil)
 		if a.isCancelled() {
 			break
 		}

@@ -96,8 +96,8 @@ func (l *lane) isDemoted(r *Request, now instant) bool {
 	return r.isAttempt() && began+cohort <= l.lastAttemptAt && r.sentAt+r.usefulFor-now < needed
 }
 
-// take moves up to size requests from the queue to taken, which is empty. If demoted attempts get a turn, the newest go first, because they
-// have the most time left. Early renewals follow even those.
+// take moves up to size requests from the queue to taken, which is empty. If demoted attempts get a turn, the newest go first,
+// because they have the most time left. Early renewals follow even those.
 func (l *lane) take(taken []*Request, size int, now instant) []*Request {
 	if l.demoted > 0 && !l.isDemoted(l.queue[l.demoted-1], now) {
 		l.demoted = 0 // The server has become quicker.

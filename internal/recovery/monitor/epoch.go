@@ -231,7 +231,9 @@ func (m *Monitor) RecordReply(c EpochCheck, notes scripts.Notes) ServerInfo {
 		s.setHistory(history)
 	}
 	m.observe(s, c, report.Replication, rejection)
-	info := ServerInfo{Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true}
+	info := ServerInfo{
+		Epoch: epoch, Warning: s.warning, Promotion: epoch.Promotion, ReplicationID: report.Replication.ID, HasReport: true,
+	}
 	if detector := s.stale.detector; detector.IsOf(report.Replication) {
 		info.Trust, info.isKnownMaster = detector.Trust(now), true
 		info.MayHaveMoved = detector.NeedsNewConnection(s.stale.dialedAt, now)

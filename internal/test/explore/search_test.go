@@ -133,7 +133,7 @@ func TestPairsOfFaults(t *testing.T) {
 	})
 }
 
-// Each of these plans finds a planted bug that no single fault shows. If the steps of its program change, that bug
+// These plans reach cases that no single fault does, and most find a planted bug. If the steps of a program change, its bug
 // survives. TestPairsOfFaults then prints the new plan when it runs with the bug.
 func TestKnownPairs(t *testing.T) {
 	for name, text := range map[string]string{
@@ -142,6 +142,8 @@ func TestKnownPairs(t *testing.T) {
 		"sentinels-and-a-rare-caller": "0:lagging-replica-promoted,4:old-master-is-cut-off",
 		"sentinels-after-close":       "1:lagging-replica-promoted,4:replica-comes-over-late",
 		"outage-once":                 "0:shutdown-after-the-reply,6:short-loading",
+		"once":                        "12:restart-empty,18:key-taken-by-a-rival",
+		"once-after-a-failure":        "13:restart-empty,18:failover-to-replica-0",
 	} {
 		t.Run(name, func(t *testing.T) {
 			programNamed(name).try(t, parsePlan(t, text))
