@@ -8,23 +8,26 @@ import (
 	"github.com/lilith/distlock/internal/retry"
 )
 
-// Close stops acquiring locks: waiters and later calls fail with [ErrClosed]. Call it before the
-// process exits, after the contexts of its calls have ended and before the Redis clients are closed.
-// Otherwise a lock may stay until its TTL is over, and a job of Once may run again.
+// Close stops acquiring locks, so that waiters and later calls fail with [ErrClosed]. At a
+// shutdown, first cancel the contexts of your calls, then call Close, and then close the Redis
+// clients. Otherwise a lock may stay until its TTL is over, and a job of Once may run again.
 //
-// Close waits up to two seconds: for calls whose context has ended to stop their work and release, for
-// requests in flight, and for releases that have failed and are repeated. It releases no lock whose work
-// goes on. Handles stay usable, and automatic extensions continue until the release, so Close does not wait
-// for those.
+// Close waits up to two seconds for:
 //
-// A hook or the work under a lock may call Close. If the context of that call has ended, or it is
-// acquiring several keys, Close waits for that call until its own timeout, and the call releases
-// its locks afterwards.
+//   - calls whose context is cancelled, so that they can stop their work and release their locks
+//   - requests in flight
+//   - releases that have failed and are being repeated
+//
+// Close does not release a lock whose work goes on, and does not wait for that work. Handles stay
+// usable, and their leases are renewed until you release them.
 //
 // Close returns an error if requests are still in flight at the end. It does not report requests to
-// a hung node, which end when the client times out or is closed. It does not report work that is
-// still stopping either, so nil does not mean that every lock is free. Calling Close again returns
-// nil.
+// a hung node, which end when the client times out or is closed. Nor does it report work that is
+// still stopping, so nil does not mean that every lock is free. Calling Close again returns nil.
+//
+// A hook, or the work under a lock, may call Close. If the context of the surrounding call is
+// cancelled, or that call is acquiring several keys, Close waits for it until Close times out. The
+// call releases its locks afterwards.
 func (l *Locker) Close() error {
 	if !l.closing.CompareAndSwap(false, true) {
 		<-l.closed // not sync.Once, which would stop the time of a testing/synctest bubble

@@ -45,7 +45,7 @@ func failureOf(res *backend.AcquireResult) failure {
 // isRefusal reports whether a majority has answered, and too few nodes have granted the lock.
 func (f *failure) isRefusal() bool { return f.cause.IsHeld() || f.cause == retry.Split }
 
-// metData reports whether data without an expiry is in the way, which no owner will ever release.
+// metData reports whether data without an expiry is in the way, which no holder will ever release.
 func (f *failure) metData() bool {
 	return f.isRefusal() && mayHaveHalf(f.votes, func(v backend.Vote) bool { return errors.Is(v.Err, health.ErrNeverExpires) })
 }
@@ -150,7 +150,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
 	}
 	err.undecided = !err.byCaller && !err.isData && !a.isStopped() && a.isUndecided(&a.failure)
-	// The callers of Do and Acquire would take ErrHeld for a sign that another owner does the work. A single try expects to
+	// The callers of Do and Acquire would take ErrHeld for a sign that another holder does the work. A single try expects to
 	// lose, and on distant nodes it often ends just before a rival wins.
 	if err.undecided && !a.SkipsIfHeld && !a.isTry {
 		err.verdict = ErrUnavailable
@@ -163,7 +163,7 @@ func (a *acquisition) errorOf(f *failure, ended []error) *AcquisitionError {
 	err := &AcquisitionError{
 		Key: a.key, Attempts: a.attempts, Elapsed: clock.Since(a.called), prefix: a.l.cfg.KeyPrefix, context: ended,
 	}
-	if f.cause == retry.Yielded { // No other owner had the lock.
+	if f.cause == retry.Yielded { // No other holder had the lock.
 		return err
 	}
 	err.detail, err.Votes = f.detail, votesOf(f.votes)

@@ -20,8 +20,8 @@ type Entry struct {
 	Key string // without Config.KeyPrefix
 	Status
 
-	// Permits has the held permits of a semaphore in rising order, and Status is that of the first. It
-	// is nil if only the key itself is held, which is permit 0: see [WithPermits].
+	// Permits has the held permits of a semaphore in rising order, and Status is that of the first
+	// one. Permits is nil if only permit 0 is held, which is the key itself: see [WithPermits].
 	Permits []int
 }
 
@@ -30,29 +30,31 @@ type Entry struct {
 const maxInspections = 128
 
 // List returns the held locks whose keys begin with prefix, sorted by key. Each has the Status that
-// [Locker.Inspect] returns. prefix is text, not a pattern. It may be empty only if Config.KeyPrefix
-// is not.
+// [Locker.Inspect] returns. prefix is text, not a pattern, and may be empty only if
+// Config.KeyPrefix is set.
 //
-// List returns only what has the form of this library's locks, including keys that are held because
-// a run of Once succeeded. It leaves out the locks of other libraries, which look like any other data,
-// although Inspect reports them as held. A semaphore with any holder has one Entry.
+// List uses SCAN on every master, so its time grows with the number of all keys there. The result
+// is not a snapshot. A lock may be missing if it is acquired or released during the call, or if its
+// key moves to another server. An Entry may show a holder that has left during the call.
 //
-// Companion keys, which the library stores beside a lock, are not listed. Neither is a lock whose
-// name looks like a companion key: a name that has a hash tag, and after the tag contains ":distlock:"
-// or ends in ":success". Other data is listed only if it expires and holds a UUID, alone or after a
-// name and "/".
+// List includes completion records, and has one Entry for a semaphore with any holder. It leaves
+// out:
 //
-// The list is not a snapshot: a lock may be missing if it is acquired or released during the call,
-// or if its key moves to another server, in a failover or with its slot. An Entry may show an owner
-// that has left during the call. List uses SCAN on every master, so its time grows with the number
-// of all keys there. [Config].NodeTimeout bounds each request, and only ctx bounds the call. A hung
-// minority delays it once, by up to four node timeouts. List reads 128 keys at a time, so that
-// renewals get through. Trace.Vote reports each node's scan, but not the inspections.
+//   - The locks of other libraries, which look like any other data. Inspect does report them as
+//     held.
+//   - The companion keys that the library stores beside a lock.
+//   - A lock whose name looks like a companion key. Such a name has a hash tag, and after the tag
+//     contains ":distlock:" or ends in ":success".
+//   - Other data, unless it expires and holds a UUID, alone or after a name and "/".
 //
-// List fails with an [OperationError] unless a majority of the nodes was searched completely, and if
-// the nodes that answer cannot tell whether one of the keys is held. A Cluster or a Ring counts only if
-// all of its masters answer. The error matches [ErrRejected] if a permission is missing, if the client
-// neither is nor embeds one of go-redis, or if a hook renames keys other than by a prefix.
+// [Config].NodeTimeout limits each request, and only ctx limits the whole call. A hung minority of
+// a quorum delays the call once, by up to four node timeouts. List reads 128 keys at a time, so
+// that renewals get through. Trace.Vote reports each node's scan, but not the inspections.
+//
+// List fails with an [OperationError] if it could not search a majority of the nodes completely, or
+// if the nodes that answer cannot tell whether one of the keys is held. A Cluster or a Ring counts
+// only if all of its masters answer. The error matches [ErrRejected] if a permission is missing, if
+// the client is of an unknown type, or if a hook renames keys other than by a prefix.
 func (l *Locker) List(ctx context.Context, prefix string) ([]Entry, error) {
 	if ctx != nil && prefix == "" && l.cfg.KeyPrefix == "" {
 		return nil, invalid("the prefix of List and Config.KeyPrefix are both empty: give the text that the keys begin with")

@@ -17,25 +17,29 @@ import (
 
 // This file serves calls whose context comes from a lease on the same key. They re-enter it, or must not wait for it.
 
-// WithReentry lets [Locker.Do] just call its function if the context comes from a lease of this Locker
-// on the same key that is still held, however many other locks lie between. The inner call then neither
-// extends nor releases the lease, and its options do not change the TTL, the grace or the renewals.
-// Otherwise Do acquires the lock as usual. The option works in the same way for [Locker.TryDo].
+// WithReentry is for a function that needs a lock that its caller may already hold. If the context
+// comes from a held lease on the same key and the same Locker, [Locker.Do] or [Locker.TryDo] runs
+// the function without locking again. Otherwise it acquires the lock as usual. Other locks may lie
+// between the outer and the inner call. Goroutines that share the context count as one caller, and
+// do not exclude each other.
 //
-// The context of the inner function ends with the lease. If the lease ends before that function has
-// returned, as when the outer call returns first, the inner Do fails with [ErrLost] or
-// [ErrReleased]. The inner Do does not fail if its function has ended the lease itself, by Release,
-// Complete or Detach. A goroutine that the function has started counts as the function only if it
-// passes a context derived from the function's context.
+// Without this option, locks are not reentrant. A nested call with the lease's context fails at
+// once with [ErrHeld]. If you have added a timeout or a cancellation to that context, the call
+// waits instead, as it would for another holder.
 //
-// Without this option, an inner call with the lease's context fails at once with [ErrHeld]. With a
-// context that has its own timeout or cancellation, it waits as for another owner.
+// The inner call neither renews nor releases the lease, and its options do not change the TTL, the
+// grace period or the renewals. The context of the inner function is cancelled when the lease ends.
+// These cases are rarer:
 //
-// An exclusive call cannot re-enter a shared lease. A call can re-enter a permit only if it could
-// have acquired that permit itself. All goroutines that have the context count as one caller, and
-// do not exclude each other. If a hook of the client may give the key another name for the inner
-// context, and always with Config.NoPipelining, the inner call costs one request. That request may
-// fail with [ErrUnavailable].
+//   - If the lease ends before the inner function has returned, as when the outer call returns
+//     first, the inner call fails with [ErrLost] or [ErrReleased].
+//   - The inner call does not fail if its function has ended the lease itself, by Release, Complete
+//     or Detach. A goroutine that the function has started counts as the function only if it passes
+//     a context derived from the function's context.
+//   - A writer cannot re-enter a reader's lease. A call can re-enter a permit only if it could have
+//     acquired that permit itself.
+//   - With Config.NoPipelining, or with a go-redis hook that may rename the key for the inner
+//     context, the inner call costs one request. That request may fail with [ErrUnavailable].
 func WithReentry() Option {
 	return func(o *acquireOptions) { o.given |= withReentry }
 }

@@ -24,7 +24,7 @@ import (
 // the first process meets it. The file has three parts:
 //
 //   - A call that meets the pause waits for its end, and asks again (waitOutPauses).
-//   - A call that waits remembers the holder, and sits out its lease if the key is lost (noteSighting).
+//   - A call that waits remembers the holder, and waits for its lease if the key is lost (noteSighting).
 //   - The watch polls the servers twice a second while the Locker has leases (watchList). restore.go
 //     has what their holders do then.
 

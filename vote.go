@@ -20,8 +20,8 @@ type Outcome uint8
 const (
 	Unreachable Outcome = iota // no answer in time, too few replicas, or an error; see Vote.Err
 	Granted                    // the node did as requested
-	Refused                    // the key has another owner, or none
-	Abstained                  // the node does not vote, because of a guard or because it has just started
+	Refused                    // the key has another holder, or the lease's key is gone
+	Abstained                  // the node does not vote, because new locks are delayed there
 )
 
 func (o Outcome) String() string {
@@ -33,14 +33,14 @@ func (o Outcome) String() string {
 type Vote struct {
 	Node      string // address, or "node N" if the client has no single one; it never changes
 	Outcome   Outcome
-	Latency   time.Duration // from the request to the answer, or until the node was given up
-	Owner     string        // Config.Owner of the current owner, if refused and known
-	Remaining time.Duration // rest of the owner's lease, if refused; 0 if there is no owner or the key never expires
+	Latency   time.Duration // from the request to the answer, or until the library stopped waiting
+	Owner     string        // the holder's name, if the node has refused and the name is known
+	Remaining time.Duration // rest of the holder's lease, if refused; 0 without a holder or an expiry
 	Err       error         // error of the node or of the network, if any; it matches ErrClosed if the client is closed
 
-	// Server tells people which server of the node was asked. Behind a Cluster or a Ring it is the address
-	// of the key's master. Behind Sentinel it has the address that the client has dialled last. If no address
-	// is known, it describes the deployment. It is "" with package memory.
+	// Server says, for people, which server of the node was asked. On a Cluster or a Ring it is the
+	// address of the key's master. Behind Sentinel it has the address that the client has dialled
+	// last. If no address is known, it describes the deployment. With package memory it is "".
 	Server string
 
 	// Warning is nil, unless the answer shows that locks on this node are less safe than the Config promises. It does

@@ -57,7 +57,7 @@ func shorten(text string, limit int) string {
 	return strings.ToValidUTF8(text[:limit/2]+"..."+text[len(text)-limit/2:], "")
 }
 
-// heldBy returns a text that names the owner of a lock. Either argument may be zero: unknown.
+// heldBy returns a text that names the holder of a lock. Either argument may be zero: unknown.
 func heldBy(owner string, remaining time.Duration) string {
 	s := "held by " + cmp.Or(owner, "another owner")
 	if remaining > 0 {
@@ -90,7 +90,7 @@ func rounded(remaining time.Duration) time.Duration {
 	return remaining.Round(time.Millisecond)
 }
 
-// majorityOwner returns the owner that a majority of the votes names, and the rest of its lease.
+// majorityOwner returns the holder that a majority of the votes names, and the rest of its lease.
 func majorityOwner(votes []Vote) (string, time.Duration) {
 	for _, candidate := range votes {
 		count := majority.Count(votes, func(v Vote) bool { return v.Outcome == Refused && v.Owner == candidate.Owner })
@@ -101,7 +101,7 @@ func majorityOwner(votes []Vote) (string, time.Duration) {
 	return "", 0
 }
 
-// remaining returns the longest time for which a node keeps the key of an owner.
+// remaining returns the longest time for which a node keeps the key of a holder.
 func remaining(votes []Vote, owner string) (longest time.Duration) {
 	for _, v := range votes {
 		if v.Outcome == Refused && v.Owner == owner {

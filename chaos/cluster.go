@@ -69,12 +69,13 @@ func (c *Cluster) Nodes() []Node {
 	return nodes
 }
 
-// Clients returns a Client for each call of [Cluster.Dial] so far, in their order. A test cannot stop its own
-// goroutines, so [Pause] and [Kill] cut such a client off from all nodes, while its work and its timers go on:
+// Clients returns a Client for each call of [Cluster.Dial] so far, in their order. A test cannot
+// stop its own goroutines, so [Pause] and [Kill] partition such a client from all nodes, while its
+// work and its timers go on:
 //
-//   - Pause holds back its requests, and sends them when it is healed, unless they have timed out.
-//   - Kill closes its connections, and lets each request fail until it is healed. Let it last for a TTL, or the
-//     client can still renew or release its leases afterwards.
+//   - Pause holds back the client's requests. Healing sends them, unless they have timed out.
+//   - Kill closes the client's connections, and lets each request fail until it is healed. Let it
+//     last for a TTL, or the client can still renew or release its leases afterwards.
 func (c *Cluster) Clients() []Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()

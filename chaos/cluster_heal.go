@@ -10,9 +10,11 @@ import (
 	"github.com/lilith/distlock/internal/chaos/proxy"
 )
 
-// Heal ends all faults: all nodes run without errors, with correct clocks and without network
-// faults, and no client is paused or killed. Keys do not change. It retries until it has succeeded or ctx ends, and then returns what
-// failed. A closed cluster cannot be healed.
+// Heal ends all faults. Afterwards all nodes run without errors, with correct clocks and without
+// network faults, and no client is paused or killed. Keys do not change.
+//
+// Heal retries until it has succeeded or ctx is cancelled, and then returns what has failed. A
+// closed cluster cannot be healed.
 func (c *Cluster) Heal(ctx context.Context) error {
 	for _, client := range c.Clients() {
 		client.(*dialedClient).heal(ctx)

@@ -23,8 +23,8 @@ import (
 // The proxy of a node simulates freezing, loading, and missing passwords or permissions. Each node
 // has its own clock. A clock jump changes TIME and the uptime in INFO, as well as the keys.
 //
-// The nodes begin with an uptime of three seconds, so the first lock does not wait for the pause of a new server. After
-// a restart they pause as Redis does: see distlock.Config.NoRecovery.
+// The nodes begin with an uptime of three seconds, so the first lock is not delayed. After a
+// restart they delay new locks as Redis does: see distlock.Config.NoRecovery.
 func StartEmbedded(n int, o ClusterOptions) (*Cluster, error) {
 	return startCluster(n, o, func(int) (server.Server, error) { return &server.Embedded{}, nil }, nil)
 }

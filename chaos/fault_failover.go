@@ -9,16 +9,24 @@ import (
 	"github.com/lilith/distlock/internal/chaos/effect"
 )
 
-// Failover kills a node's process. When the fault is healed, a replica that lags is promoted, and the node's
-// address leads to it. That replica has the node's data at the last [Remember], or none if there was none.
-// So the time until the healing is the time that a deployment takes to notice the failure.
+// Failover kills a node's master. Healing the fault promotes a replica that lags, behind the same
+// address. So wait before the healing for as long as your own failover takes.
 //
-// The new master grants no lock for four seconds, in which holders put back their keys: see
-// distlock.Config.NoRecovery. For that reason [Kinds] has no failover. Give a [Nemesis] a plan with one instead.
+// The replica is empty, so the completion records of Once are lost too. To let it keep older data,
+// inject [Remember] when the lag should begin.
 //
-// The fault needs the nodes of [Embedded] or [Processes]. They have no replicas before the promotion, so it does not
-// suit a program with Config.MinReplicas. With Processes, the new master has also just started, so Config.RestartGuard
-// protects more than it would in a real failover.
+// The new master delays new locks for four seconds, in which holders re-create their keys: see
+// distlock.Config.NoRecovery. To see that others stay out, add a second worker with its own Locker,
+// Trace and Section, and let the first one work for six seconds.
+//
+// Because of that delay, [Kinds] and [StartNemesis] have no failover. Use [Inject], or give a
+// [Nemesis] a plan with one.
+//
+// The fault needs the nodes of [Embedded] or [Processes], and does not work on existing servers.
+// Those nodes have no replicas before the promotion, so the fault does not suit a program with
+// Config.MinReplicas or Config.FailoverGuard. With Processes, the new master has also just started,
+// so Config.RestartGuard protects more than it would in a real failover. Test those settings with
+// the [Scenarios].
 type Failover struct{ Node int }
 
 // Row implements [Fault].

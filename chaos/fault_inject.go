@@ -11,17 +11,19 @@ import (
 	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
-// Inject injects f into w and records it in r. heal ends the fault and records that; call it once.
-// It tries for half a minute, even if ctx has ended. A fault that w does not support is not
-// recorded. A fault that failed is recorded with its error, and so is one that would do nothing,
-// such as [LoseReplies] without a Count.
+// Inject injects f into w and records it in r. Call heal once to end the fault. heal tries for half
+// a minute, even if ctx is cancelled.
 //
-// On a [Cluster], a fault that needs an open connection or a key, such as [Deaden] or [DeleteLock], waits up to
-// two seconds for one. So it can follow an acquisition whose request has not reached every node yet.
+// A fault that w does not support is not recorded. A fault that has failed is recorded with its
+// error, and so is one that would do nothing, such as [LoseReplies] without a Count.
 //
-// A node has one fault of its network, one [Condition] and one clock rate at a time. A second one
-// replaces the first, and the history shows that the first has ended. The second is refused if it
-// would replace a fault on only some of that fault's nodes.
+// On a [Cluster], a fault that needs an open connection or a key, such as [Deaden] or [DeleteLock],
+// waits up to two seconds for one. So it can follow an acquisition whose request has not reached
+// every node yet.
+//
+// A node has one network fault, one [Condition] and one clock rate at a time. A second fault of the
+// same kind replaces the first, and the history shows that the first has ended. The second is
+// refused if it would replace a fault on only some of that fault's nodes.
 func Inject(ctx context.Context, f Fault, w World, r *Recorder) (heal func() error, err error) {
 	return injectWithin(ctx, f, w, r, aimWithin)
 }

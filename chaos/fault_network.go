@@ -116,8 +116,8 @@ func (f Partitioned) Inject(ctx context.Context, w World) (func(context.Context)
 	})
 }
 
-// LoseReplies makes a node execute requests and resets the connection instead of replying. The
-// fault ends after Count replies. It spares those to the questions by which a Locker watches for restarts.
+// LoseReplies makes a node execute requests, and resets the connection instead of replying. The
+// fault ends after Count replies. It spares the replies to a Locker's polls for restarts.
 type LoseReplies struct {
 	Node  int
 	Count int

@@ -97,7 +97,7 @@ type Lasting interface {
 }
 
 // An Aimed fault has the most effect at a certain moment, such as during a release. Aim waits for
-// that moment, or for ctx to end; the fault is injected in either case.
+// that moment, or until ctx is cancelled. The fault is injected in either case.
 type Aimed interface {
 	Fault
 	Aim(ctx context.Context, w World) error

@@ -63,8 +63,9 @@ func (n *Nemesis) Unsupported() map[history.Row]string {
 }
 
 // Run injects each fault of the plan at its time, counted from now, heals it, and records it. It
-// returns when all faults are healed. If ctx ends, it injects no more faults, heals those in
-// effect, and returns nil. Faults of one node or client never overlap, even if healing takes long.
+// returns when all faults are healed. If ctx is cancelled, it injects no more faults, heals those
+// in effect, and returns nil. Faults of one node or client never overlap, even if healing takes
+// long.
 //
 // An error means that a fault could not be healed within half a minute, so the world is no longer
 // usable. Failed injections are recorded in the history and are not an error.

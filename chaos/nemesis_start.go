@@ -42,24 +42,25 @@ type NemesisOptions struct {
 	delaysWrites bool // It is set before kinds are left out: an outage can stand in for the pause of a client.
 }
 
-// StartNemesis injects faults into w, such as a [Cluster], from the first lease that r records until
-// the test ends. It repeats a round of seven to ten TTLs, so give the program a short TTL:
+// StartNemesis injects faults into w, such as a [Cluster], from the first lease that r records
+// until the test ends. No node loses data and no clock jumps, so a correct program passes [Verify].
+// The program has to expect distlock.ErrUnavailable and distlock.ErrLost. Its calls also wait while
+// a node that has restarted delays new locks.
 //
-//  1. An outage of all nodes for one TTL, if possible just after work has begun. Holders lose
+// The nemesis repeats a round of seven to ten TTLs, so give the program a short TTL:
+//
+//  1. All nodes are unreachable for one TTL, if possible just after work has begun. Holders lose
 //     their leases.
-//  2. Two TTLs without faults, in which other clients take over.
-//  3. Three TTLs of faults from the seed, as by [Plan]: crashes, freezes, delays, partitions, lost
-//     replies, LOADING, READONLY and NOSCRIPT.
+//  2. Two TTLs follow without faults, in which other clients take over.
+//  3. Three TTLs follow with random faults, as from [Plan]: crashes, freezes, delays, partitions,
+//     lost replies, LOADING, READONLY and NOSCRIPT. There is no [Failover].
 //
-// If the program calls [Recorder.Write], a write is held back before and after the third step, while its
-// holder is paused for one TTL. To test fencing, let the program run for twenty TTLs.
-//
-// These faults break no assumption of the lock, so a correct program passes [Verify]. It has to expect
-// distlock.ErrUnavailable and distlock.ErrLost.
+// If the program calls [Recorder.Write], a write is held back before and after the third step,
+// while its holder is paused for one TTL. To test fencing, let the program run for twenty TTLs.
 //
 // The test fails if it ends before a client could take over after the first outage, if no fault was
-// injected, or if one cannot be healed. To test how the program recovers, call stop: it heals all faults
-// and ends the nemesis.
+// injected, or if a fault cannot be healed. To test how the program recovers, call stop, which
+// heals all faults and ends the nemesis.
 func StartNemesis(t testing.TB, w World, r *Recorder, o NemesisOptions) (stop func()) {
 	t.Helper()
 	if err := o.setDefaults(); err != nil {

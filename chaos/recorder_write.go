@@ -7,28 +7,47 @@ import (
 	"github.com/lilith/distlock/internal/chaos/check"
 )
 
-// Write calls write, a write to the data that key protects, and returns its error. It lets a test find out
-// whether that data refuses a stale write:
+// Write tests whether your database refuses a stale write. It calls write, which changes the data
+// that key protects, and returns its error. client and key are those of [Recorder.Section].
 //
 //	err := recorder.Write(ctx, "worker-1", "account", func(ctx context.Context) error {
 //		return setBalance(ctx, db, balance, fencingToken)
 //	})
 //
-// client and key are those of [Recorder.Section]. write must return nil only if the data has accepted the
-// write for good. So it returns an error if no row matches, and it includes the COMMIT of a transaction.
+// During [StartNemesis], Write now and then holds a write back while its worker loses the lease,
+// until a later holder of the key has written. It then lets the stale write go, with the values of
+// ctx but without its cancellation, because a real request would be on its way already. Run the
+// test with -v for twenty TTLs, and read the last line of [Verify]:
 //
-// During [StartNemesis], Write now and then holds a write back, as a pause or a slow network would, until a
-// later holder of the key has written. It then calls write with the values of ctx, but without its
-// cancellation, because a real request would be on its way already. If that returns nil, [Verify] fails: the
-// data has no working fence. The overlap that the delay has caused is not held against the program.
-// Neither is that of a write which is usually quick, but stalls in the database while ctx ends.
+//   - If the database refuses the stale write, the test passes, and logs "fencing works" with the
+//     database's error.
+//   - If the database accepts it, the test fails, and names both writers, their fencing tokens and
+//     the fix.
+//   - If the database accepts no write at all, as for the fencing token 0 of an outer context, the
+//     test fails, and names that cause.
+//   - If some statements got no stale write, the test passes, and logs that fencing was not tested,
+//     or only in part.
 //
-// If the work has several writes, give each its own call. The nemesis takes them in turn, and lets
-// the second write of a lease go when a later holder has made its second. So all holders of a key must write to
-// the same rows in the same order.
+// Follow these rules:
 //
-// If no later holder gets that far within a few TTLs, the write goes ahead and shows nothing. With permits, only
-// the holders of one permit follow each other. A write under a shared lease is never held back.
+//   - write must return an error if the database refuses the write. In SQL, that means that no row
+//     matches.
+//   - write must use the context that it is given. A write that is only cancelled does not count as
+//     refused.
+//   - Give each statement its own call of Write, with any code inside. For a transaction, put all
+//     of it into one call, including the COMMIT.
+//   - All holders of a key must write to the same rows in the same order. The nemesis holds back
+//     each of a holder's writes in turn, and lets the second one go when a later holder has made
+//     its own second write.
+//   - Let the workers compete for the same key, and give them work until the test ends. A single
+//     payment is written only once, so let all workers take the oldest unpaid one from a large
+//     supply.
+//
+// The overlap that Write itself causes is not held against the program. Neither is the overlap of a
+// write that is usually quick, but stalls in the database while ctx is cancelled.
+//
+// If no later holder gets far enough within a few TTLs, the write goes ahead and shows nothing.
+// With permits, only a later holder of the same permit counts. A reader's write is never held back.
 func (r *Recorder) Write(ctx context.Context, client, key string, write func(context.Context) error) error {
 	w, isWanted := r.writes.begin(client, key, distlock.FromContext(ctx), r.now())
 	if isWanted && ctx.Err() == nil && r.holdBack(&w) {

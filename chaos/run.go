@@ -22,28 +22,31 @@ import (
 	"github.com/lilith/distlock/internal/chaos/wait"
 )
 
-// Run tests the library with the settings of o. It first plays the [Scenarios], each of which aims one
-// fault at the moment that matters. Then it injects random faults while clients compete for locks, heals
-// them, lets the clients continue for a few seconds, and checks the history. It takes Options.Duration
-// plus about fifteen TTLs and fifteen seconds, and waits for the restart guard of new nodes. If the clients
-// got too few leases during the faults, as on a busy machine, the faults go on for up to another Duration.
+// Run tests the library with the settings of o, as the command "distlock chaos" does. It first
+// plays the [Scenarios]. Then it injects random faults while clients compete for locks, heals the
+// faults, lets the clients continue for a few seconds, and checks the history.
 //
-// Unless o names nodes, scenarios or faults, it tests four deployments. The report is that of a quorum of
-// five, and its scenario "failover" tests a master with a replica. Report.Others has one Redis and a quorum of four.
+// A violation is not an error: see [report.Report.Conclusion]. Run returns an error if the run
+// could not be started or completed, and the report may then be nil. If ctx is cancelled, Run heals
+// the faults, stops the clients and reports what it has recorded, with Report.Stopped set.
 //
-// On existing servers it first calls Locker.Check: see Report.Findings. If no lock can be acquired on
-// them, or a permission is missing, it injects no fault, and returns an error and an inconclusive report.
+// A run takes Options.Duration plus about fifteen TTLs and fifteen seconds. It also waits for the
+// RestartGuard of new nodes. If the clients have got too few leases during the faults, as on a busy
+// machine, the faults go on for up to another Duration.
 //
-// If ctx ends, Run stops injecting faults, heals those in effect, stops the clients and reports
-// what it has recorded, with Report.Stopped set. The error is not nil if the run could not be
-// started or completed; the report may then be nil. Violations are not an error: see
-// [report.Report.Conclusion].
+// Unless o names nodes, scenarios or faults, Run tests four deployments. The report is that of a
+// quorum of five, and its scenario "failover" tests a master with a replica. Report.Others has one
+// Redis and a quorum of four.
 //
-// Memory does not grow with the duration, except for about 200 bytes per fault. Every two minutes
-// the clients switch to new keys. The operations on the old keys are then checked and dropped,
-// except those near a violation. In such a run Report.History has the operations of at most the last
-// three minutes, and the percentiles of Report.Latency are means over the parts. With a TTL above two
-// seconds, the parts last 60 TTLs.
+// On existing servers, Run first calls Locker.Check: see Report.Findings. If no lock can be
+// acquired on them, or a permission is missing, it injects no fault, and returns an error and an
+// inconclusive report.
+//
+// Memory does not grow with the duration, except for about 200 bytes for each fault. Every two
+// minutes the clients switch to new keys. The operations on the old keys are then checked and
+// dropped, except those near a violation. In such a run, Report.History has the operations of at
+// most the last three minutes, and the percentiles of Report.Latency are means over the parts. With
+// a TTL above two seconds, the parts last 60 TTLs.
 func Run(ctx context.Context, o Options) (*report.Report, error) {
 	all, err := deploymentsOf(o)
 	if err != nil {

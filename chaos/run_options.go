@@ -35,8 +35,8 @@ type Options struct {
 	Keys     int           // of plain locks, default 12; permits, readers, Once and Lead have one more each
 	TTL      time.Duration // of most leases, default 800 ms
 
-	// Guard is Config.RestartGuard, and at least TTL. 0 or less means none, as by default. The clients then have the
-	// recovery from a restart or a failover, unless Config.NoRecovery is set.
+	// Guard is Config.RestartGuard, and at least TTL. The default is 0, which turns it off, as does
+	// a negative value. The clients then use lock recovery, unless Config.NoRecovery is set.
 	Guard time.Duration
 
 	// KeyPrefix is put in front of the run's own prefix, for a Redis user who may touch only the keys

@@ -14,8 +14,33 @@ import (
 	"github.com/lilith/distlock/internal/chaos/server"
 )
 
-// Scenarios returns the names of the scenarios that [Run] plays before its random faults. docs/chaos.md
-// describes them.
+// Scenarios returns the names of the scenarios that [Run] plays before its random faults. Each
+// injects one fault at a critical moment, to answer one question:
+//
+//   - minority-down: Do locks go on while a minority of the nodes is dead or hangs?
+//   - majority-down: Is the holder told in time, and does nobody else get the lock?
+//   - holder-killed: Does another process take over the lock and a job of Once, and how soon?
+//   - holder-cut-off: Is a partitioned holder told to stop before the next one starts?
+//   - holder-paused: What becomes of a write after a long pause?
+//   - restart-without-data: Can a lock get two holders if nodes restart empty?
+//   - rolling-restart: How many calls fail while a quorum restarts, and is a held lock kept?
+//   - failover: Can a lagging replica give a lock two holders, with and without FailoverGuard?
+//   - clock-jump: Can a jump of a node's clock give a lock a second holder?
+//   - client-clock: Do fencing tokens rise when the clients' clocks differ?
+//   - replies-lost: Is a key left behind, or a free lock reported as held?
+//   - replies-late: Is a reply accepted after the lease has ended?
+//   - network-split: Does a side without a majority get the lock?
+//   - key-deleted: What does an eviction or a DEL do, and can the lease come back?
+//   - extension: After a long or short Extend, does the key last for the lease and its grace
+//     period?
+//   - permits: Can clients on different nodes exceed the number of permits?
+//   - readers: Does a writer get the lock when only some of the readers leave or expire?
+//   - once: Does a job run again after a failure, and never after a success?
+//   - tokens: Do fencing tokens rise when the nodes' counters disagree?
+//   - lease-moved: Does anybody else get the lock while a lease moves to another process?
+//   - aimed-faults: Does each result match the keys in Redis when requests fail or are repeated?
+//
+// Package [github.com/lilith/distlock/chaos/report] lists the outcomes that a scenario can have.
 func Scenarios() []string { return scenario.Names() }
 
 // playScenarios plays the scenarios of the deployments, and returns the number of violations. The error says

@@ -1,24 +1,64 @@
-// Package redlock locks on a majority of N independent Redis masters. An owner has a lock while
-// more than half of them store its token, so the lock survives the failure of the others. The
-// package follows the Redlock algorithm (redis.io, "Distributed Locks with Redis") and adds fencing
-// tokens that rise from owner to owner, a recovery from the restart of nodes, and
-// background clean-up of the keys of failed calls.
+// Package redlock provides locks on a quorum of independent Redis masters. A process holds a lock
+// while more than half of them store its token, so the lock survives the failure of the others. The
+// package follows the Redlock algorithm (redis.io, "Distributed Locks with Redis"). It adds fencing
+// tokens, lock recovery after restarts, and the clean-up of keys that failed calls have left.
 //
-// Use package single if there is one Redis; a replica does not count as an independent master.
-// Three masters survive the loss of one, five of two. An even number works and is no better than
-// the odd one below it.
+// Three masters survive the loss of one, and five survive the loss of two. An even number works,
+// but is no better than the odd number below it. A replica does not count as an independent master,
+// so use package single if you have one master. docs/quorum.md shows how to set up and run a
+// quorum.
 //
-// A lease spreads to every node that can take it, and nodes with persistence can be restarted one
-// after the other while locks go on. A node that has restarted empty must not give a lock that it has
-// forgotten to a second owner, so for one TTL it completes a majority only if all nodes grant. The
-// price is that three masters grant no lock for that time if another one is down.
+// Package [github.com/lilith/distlock/single] describes how a Locker uses each go-redis client: its
+// timeouts, its connections, wrappers and hooks.
 //
-// Limits: an owner that is paused beyond its lease, and a node whose clock jumps or runs faster than
-// Config.DriftFactor, can make two owners. Without Config.RestartGuard, so can a majority that forgets
-// its keys while the holder is cut off, or a node that loads old data while others fail:
-// docs/restarts.md has all such cases. A resource that checks fencing tokens refuses the earlier of two
-// owners, as long as the tokens rise. They may not if two clocks are wrong, or if the nodes lose the key
-// and grant it again within two seconds of the last grant: docs/operating.md has the conditions.
+// # When a node restarts
+//
+// Locks work while a majority is up, so you can restart nodes with persistence one after the other.
+// After a contested vote, the lease is copied within about half a second to every node that can
+// take it. So it outlasts the failure of a minority.
+//
+// A node that has lost a lock must not give it to a second holder, even if the first one is
+// partitioned. So for one TTL after a restart, a node's vote depends on what the node has loaded:
+//
+//   - With an append-only file, its vote always counts.
+//   - With a snapshot, its vote does not count if another node refuses. It does count if another
+//     node is down.
+//   - With no data, its vote counts only if all nodes grant the lock. The exception is a new
+//     quorum, in which it also counts if another node is down.
+//
+// If too few votes count, the call fails with ErrUnavailable. So three nodes grant no new locks for
+// up to a TTL if one has restarted empty and another is down.
+//
+// Each process measures that time with its own TTL. If some of your leases are longer than others,
+// set Config.TTL to the longest one in every process.
+//
+// The details are:
+//
+//   - A quorum is new if its nodes have started empty within 30 s, or within a TTL if that is
+//     shorter. A Locker that has seen a node restart does not take it for a new node, unless all
+//     nodes that it knows have restarted together.
+//   - A snapshot counts as no data if it has no keys, or if the server is older than Redis 7.
+//   - An append-only file that was rewritten since the start counts as a snapshot at best. With
+//     "aof-use-rdb-preamble no", it counts as no data if it had no keys at its last rewrite.
+//   - A promoted replica counts as a node that has restarted empty, from when its promotion was
+//     first noticed.
+//   - A node that has loaded data does not delay new locks, unless a majority of the nodes is in
+//     that delay at the same time.
+//   - Unless the restarted node has loaded an append-only file, a call may wait for the slowest
+//     node during that TTL. If the slowest node hangs, the wait ends after about 0.7 s, or after at
+//     most four times Config.NodeTimeout.
+//
+// # Limits
+//
+// A lock can still have two holders in these cases:
+//
+//   - A holder is paused beyond its lease.
+//   - A node's clock jumps, or runs faster than Config.DriftFactor allows.
+//   - Without Config.RestartGuard, a majority loses its keys while the holder is partitioned, or a
+//     node loads old data while others fail. docs/guarantees.md has more on such cases.
+//
+// A resource that checks fencing tokens refuses the earlier of two holders, as long as the fencing
+// tokens rise. [distlock.Handle.FencingToken] lists the cases in which they may not.
 package redlock
 
 import (
@@ -36,14 +76,15 @@ import (
 	"github.com/lilith/distlock/internal/transport"
 )
 
-// New returns a Locker over the given clients, one for each independent master. It sends nothing and
-// never blocks. All of go-redis's settings are supported. The caller closes the clients, after the Locker.
+// New returns a Locker that uses the given clients, one for each independent master. All of
+// go-redis's settings are supported. New sends nothing and never blocks. Close the Locker first,
+// and the clients afterwards.
 //
-// Several clients of one server are accepted, for tests: locking works, and does not survive the loss of
-// that server. [distlock.Locker.Check] reports them.
+// New returns [distlock.ErrInvalidArgument] for an empty list, more than 512 clients, a nil client,
+// a client that is given twice, a multi-database client, or an invalid field of cfg.
 //
-// New returns [distlock.ErrInvalidArgument] for an empty list, more than 512 clients, a nil client, a
-// client given twice, a multi-database client, and a bad field of cfg.
+// In a test, you may pass several clients of one server. Locks then work, but do not survive the
+// loss of that server, and [distlock.Locker.Check] reports that.
 func New(clients []redis.UniversalClient, cfg distlock.Config) (*distlock.Locker, error) {
 	if len(clients) == 0 {
 		return nil, fmt.Errorf("%w: clients is empty: give one client for each independent master", distlock.ErrInvalidArgument)

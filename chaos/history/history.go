@@ -32,12 +32,12 @@ type Outcome string
 // Outcomes of operations. Operations of a killed client have the outcome Unknown.
 const (
 	Done        Outcome = "ok"          // success
-	Held        Outcome = "held"        // another owner has the lock: distlock.ErrHeld
+	Held        Outcome = "held"        // another holder has the lock: distlock.ErrHeld
 	Unavailable Outcome = "unavailable" // distlock.ErrUnavailable
 	Rejected    Outcome = "rejected"    // distlock.ErrRejected
 	Lost        Outcome = "lost"        // distlock.ErrLost
 	Stale       Outcome = "stale"       // the resource refused the fencing token
-	Ended       Outcome = "ended"       // the caller's context ended, or a release cancelled the extension
+	Ended       Outcome = "ended"       // the caller's context was cancelled, or a release cancelled the extension
 	Failed      Outcome = "failed"      // any other error
 	Unknown     Outcome = "unknown"     // the client was killed first, or the operation is in progress
 )
@@ -76,7 +76,7 @@ type Op struct {
 	// KeyPrefix is Config.KeyPrefix, if it is known. Equal keys under different prefixes are different locks.
 	KeyPrefix string `json:"keyPrefix,omitempty"`
 
-	Token    string        `json:"token,omitempty"`   // the lease's owner token
+	Token    string        `json:"token,omitempty"`   // the lease's token
 	Fencing  int64         `json:"fencing,omitempty"` // the fencing token
 	Until    time.Duration `json:"until,omitempty"`   // acquire, extend, renew, signal: Handle.ValidUntil
 	TTL      time.Duration `json:"ttl,omitempty"`
@@ -129,7 +129,7 @@ type Injection struct {
 	Applied time.Duration `json:"applied,omitempty"`
 }
 
-// A Vote is the answer of one node to one request. It shows on which nodes an owner had its key.
+// A Vote is the answer of one node to one request. It shows on which nodes a holder had its key.
 type Vote struct {
 	Client  string        `json:"client"`
 	Kind    OpKind        `json:"kind"` // OpAcquire, OpExtend or OpRelease

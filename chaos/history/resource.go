@@ -28,7 +28,7 @@ func (c *cell) passes(owner string, fencing int64) bool {
 }
 
 // Open shows the fencing token to the resource and returns the value of key. It returns false if
-// the resource has seen a newer token, or an equal one of another owner. A holder calls it before
+// the resource has seen a newer token, or an equal one of another holder. A holder calls it before
 // it reads the value. Writes of earlier holders are refused from then on, so none is lost.
 func (r *Register) Open(key, owner string, fencing int64) (value int64, ok bool) {
 	r.mu.Lock()

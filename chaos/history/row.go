@@ -191,8 +191,8 @@ func (r Row) Traits() Traits {
 	return Traits{Name: fmt.Sprintf("row(%d)", uint8(r)), Delays: true}
 }
 
-// Restarts reports whether a node has a new run_id after a fault of the row. A restart guard
-// detects such faults, but not FLUSHALL, eviction, deleted keys and every chaos.Failover.
+// Restarts reports whether a node has a new run_id after a fault of the row. Config.RestartGuard
+// detects such faults. It misses FLUSHALL, evictions and deleted keys, and can miss a chaos.Failover.
 func (r Row) Restarts() bool { return r.Traits().Restarts }
 
 func (r Row) String() string { return r.Traits().Name }

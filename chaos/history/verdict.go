@@ -34,8 +34,8 @@ type Verdict struct {
 	StaleWrites    int             `json:"staleWrites"` // stale writes that the resource refused
 	LostUpdates    int             `json:"lostUpdates"` // lost updates of the unfenced resource
 
-	// JudgedRefusals is the number of results ErrHeld that no fault had to excuse: the check has found an
-	// owner who may have had the key, or has reported a violation.
+	// JudgedRefusals is the number of results ErrHeld that no fault had to excuse: the check has found a
+	// holder who may have had the key, or has reported a violation.
 	JudgedRefusals int `json:"judgedRefusals,omitempty"`
 }
 

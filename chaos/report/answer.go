@@ -250,7 +250,7 @@ func (r *Report) lostIf(event deployment.Event) string {
 		return "" // A guard replaces the recovery, even where it does not suffice.
 	case r.Layer == "servers": // They may not support the recovery.
 		return " that its holder does not restore in time"
-	case event == deployment.Failover: // Such a holder is cut off, or stays with the old master.
+	case event == deployment.Failover: // Such a holder is partitioned, or stays with the old master.
 		return fmt.Sprintf(" unless its holder reconnects in %v", recovery.PromotionPause)
 	}
 	return fmt.Sprintf(" unless its holder reconnects in %v", recovery.Pause)

@@ -19,14 +19,20 @@ const (
 	Inconclusive Conclusion = "inconclusive" // none was violated, but that shows too little
 )
 
-// Conclusion judges the library. A run without violations is [Inconclusive] if it ended early, if it
-// had fewer than ten leases or no fault, if a scenario missed its timing, if a setting of the servers is
-// unsafe, or if it has warnings in Doubts, as it does with too few leases for its duration.
-// Only the leases during the faults count. The same goes for each of Others.
-// With OnlyScenarios, leases and faults are not counted; instead, each scenario must have run.
+// Conclusion judges the library. A run without violations is [Inconclusive] if any of these is true
+// of it, or of one of its Others:
 //
-// Safe does not mean that leases never overlapped: Verdict and Scenarios have the harm that only a
-// setting or fencing prevents. The printed headline is "Passed", and the lines below it name that harm.
+//   - It has ended early.
+//   - It had no fault, or fewer than ten leases during the faults.
+//   - A scenario has missed its timing.
+//   - A setting of the servers is unsafe.
+//   - Doubts has a warning, as it does if there were too few leases for the run's duration.
+//
+// With OnlyScenarios, leases and faults are not counted. Instead, each scenario must have run.
+//
+// [Safe] is printed as "Passed", and does not mean that leases never overlapped. Verdict and
+// Scenarios have the harm that only a setting or fencing prevents, and the lines below the headline
+// name it.
 func (r *Report) Conclusion() Conclusion {
 	switch {
 	case !r.OK():

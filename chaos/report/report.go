@@ -1,6 +1,36 @@
 // Package report defines the result of a chaos run, and writes it as text, as HTML and as JSON.
+// Package chaos and the command "distlock chaos" make the runs.
 //
-// Package chaos makes the runs.
+// # The headline
+//
+// The headline of a report judges the library. In JSON it is the field "conclusion": see
+// [Report.Conclusion].
+//
+//	headline       JSON           exit code   meaning
+//	Passed         safe           0           no bug was found
+//	Violated       violated       1           the library has broken a guarantee
+//	Inconclusive   inconclusive   2           the run has tested too little, or a setting is unsafe
+//
+// A busy machine can make a run inconclusive, so let a CI job repeat such a run. The lines below
+// the headline judge your settings, and name one remedy for each fault. So a run that passes can
+// still ask for a setting.
+//
+// A fault counts as covered only if an operation has used the affected node, key or client. The
+// report lists the other kinds of faults as "Not covered".
+//
+// # The outcome of a scenario
+//
+// Each [Scenario] has one of these verdicts. The value of "outcome" in JSON is in parentheses.
+//
+//   - passed ("passed"): The fault did no harm.
+//   - needs a setting ("needs-setting"): The fault did harm that the right setting would have
+//     prevented. That can happen in restart-without-data and failover.
+//   - needs fencing ("needs-fencing"): Only the fencing token stopped the harm. That is usual for
+//     holder-paused, clock-jump and key-deleted.
+//   - violated ("violated"): The library has broken a guarantee.
+//   - not run ("not-run"): The scenario is not possible on these nodes, or the run was interrupted.
+//   - inconclusive ("not-run", with "derailed" set to true): The scenario's steps never ran at the
+//     planned moments, as happens on a busy machine.
 package report
 
 import (

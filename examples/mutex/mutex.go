@@ -2,7 +2,8 @@
 // It is an example: copy this file into your module, and change it as you need.
 //
 // As with redsync, nothing renews the lock by default, and nothing stops work that outlasts it. Prefer
-// [distlock.Locker.Do] wherever one function can enclose the work.
+// [distlock.Locker.Do] wherever one function can enclose the work. Without the context of
+// Handle().Context, your code learns of a lost lock only from Extend or Unlock.
 //
 // A Mutex differs from redsync's in these ways:
 //
@@ -17,13 +18,15 @@
 //   - Extend and Unlock fail once the time of Until has passed, even if Redis still has the key.
 //   - Unlock ends the lock even if Redis is down, so Extend fails afterwards. The Locker goes on trying
 //     to delete the key, so close it before the process exits. If you repeat that Unlock, it can
-//     succeed even if the key has expired, is gone or belongs to another owner, because the first
-//     request may have deleted it.
+//     succeed even if the key has expired, is gone or belongs to another holder, because the first
+//     request may have deleted it. So that success does not prove that you held the lock to the
+//     end. The same applies if the library resends the request after a lost reply.
 //   - Unlock works with a cancelled context. No method accepts a nil context.
 //   - After an Unlock that succeeds or returns ErrLost, Until and Value return zero values.
 //   - There is no Valid, which redsync has deprecated, and nothing like WithSetNXOnExtend.
 //   - A lock that expires counts as lost in logs and metrics. To let it expire on purpose, call
 //     Handle().Detach() instead of Unlock. A later Unlock then leaves the key alone.
+//   - Value is longer. It is a UUID of 36 characters, after Config.Owner and "/" if you set one.
 //   - Only the Mutex that has taken a lock can unlock it. For redsync's WithValue, see
 //     [distlock.Locker.Resume].
 package mutex
@@ -41,7 +44,7 @@ import (
 
 // A Mutex is a lock on one key. It can be locked again after Unlock, and it is not reentrant.
 //
-// Its methods are safe for concurrent use, but give each goroutine that locks a Mutex of its own. If
+// Its methods are safe for concurrent use, but each goroutine that locks needs its own Mutex. If
 // two share one and the first one's lock expires, its Unlock would release the second one's lock.
 type Mutex struct {
 	locker *distlock.Locker
@@ -50,17 +53,19 @@ type Mutex struct {
 	handle atomic.Pointer[distlock.Handle] // nil before Lock and after Unlock
 }
 
-// New returns an unlocked Mutex with redsync's defaults, instead of the Locker's TTL, grace and retries: the
-// lock expires after 8 s, and Lock waits for 5 s, which is about as long as redsync's 32 tries take.
+// New returns an unlocked Mutex with redsync's defaults: the lock expires after 8 s, and Lock waits
+// for 5 s, which is about as long as redsync's 32 tries take. The Mutex has no grace period, and
+// ignores the Locker's TTL and MaxRetries.
 //
-// [distlock.WithTTL] and [distlock.WithWait] change these times. With [distlock.WithMaxHold], the lock
-// is renewed in the background. Extend does not restart that limit, so it must cover all of the work.
+// [distlock.WithTTL] and [distlock.WithWait] change these times. With [distlock.WithMaxHold], the
+// lock is renewed in the background. Extend does not restart that limit, so it must cover all of
+// the work.
 func New(locker *distlock.Locker, name string, opts ...distlock.Option) *Mutex {
 	defaults := []distlock.Option{distlock.WithTTL(8 * time.Second), distlock.WithGrace(0), distlock.WithWait(5 * time.Second)}
 	return &Mutex{locker: locker, name: name, opts: slices.Concat(defaults, opts)}
 }
 
-// LockContext waits for the lock. If another owner keeps it, the error matches [distlock.ErrHeld].
+// LockContext waits for the lock. If another holder keeps it, the error matches [distlock.ErrHeld].
 // ctx limits only the wait: cancelling it later does not release the lock.
 func (m *Mutex) LockContext(ctx context.Context) error { return m.lock(ctx) }
 
@@ -125,6 +130,7 @@ func (m *Mutex) Value() string { return m.Handle().Token() }
 // Until returns when the lock expires, unless it is extended.
 func (m *Mutex) Until() time.Time { return m.Handle().ValidUntil() }
 
-// Handle returns the current lease, which has a fencing token and a context that ends with the lock.
-// Before Lock and after a successful Unlock, the result is nil, which acts like a lost lease.
+// Handle returns the current lease. It has the fencing token, and a context that is cancelled when
+// the lock expires. Before Lock and after a successful Unlock, the result is nil, which acts like a
+// lost lease.
 func (m *Mutex) Handle() *distlock.Handle { return m.handle.Load() }

@@ -8,7 +8,9 @@ import (
 	"github.com/lilith/distlock"
 )
 
-// everyNight writes one report a night, at 02:00 UTC or as soon as possible after it, until ctx ends.
+// everyNight writes one report a night, at 02:00 UTC or as soon as possible after it, until ctx is
+// cancelled. It writes the latest report whenever Redis has no record of it, so also at the first
+// start.
 func (s *service) everyNight(ctx context.Context) {
 	for ctx.Err() == nil {
 		night, pause := time.Now().UTC().Add(-2*time.Hour).Format(time.DateOnly), time.Minute
@@ -35,7 +37,7 @@ func (s *service) everyNight(ctx context.Context) {
 	}
 }
 
-// campaign dispatches whenever this process is the leader, until ctx ends.
+// campaign dispatches whenever this process is the leader, until ctx is cancelled.
 func (s *service) campaign(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := s.locker.Lead(ctx, "dispatcher", s.probes.watch(func(ctx context.Context, progress func()) error {
@@ -50,7 +52,7 @@ func (s *service) campaign(ctx context.Context) {
 	}
 }
 
-// sleep waits for d, or returns the reason why ctx has ended earlier.
+// sleep waits for d, or returns the reason why ctx was cancelled earlier.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

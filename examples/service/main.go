@@ -1,12 +1,44 @@
-// Command service is an example to copy: a service that runs on several machines and shares locks on Redis.
+// Command service is an example to copy: a whole program that runs on several machines and shares
+// locks on Redis. One request at a time ships an order, one machine writes the nightly report, and
+// one machine leads. The service logs outages and lost leases, and shuts down cleanly.
 //
-//	go run ./examples/service -redis 127.0.0.1:6379 -listen 127.0.0.1:8080
+// To use it, copy the folder into your module, run "go mod tidy", and put your work into work.go.
 //
-// Each order is shipped by one request at a time, one machine writes the nightly report, and one leads. After
-// SIGTERM or Ctrl-C the service finishes its requests, and leaves no lock behind. For Kubernetes, it answers
-// /readyz, /livez and /metrics, and takes its name from POD_NAME: docs/kubernetes.md has the manifest.
+// # Try it
 //
-// The passwords are in the environment: REDIS_PASSWORD, with REDIS_USERNAME for an ACL user, and SENTINEL_PASSWORD.
+// Start a Redis, and run each line in a terminal of its own:
+//
+//	go run ./examples/service -redis 127.0.0.1:6379 -listen 127.0.0.1:8081
+//	go run ./examples/service -redis 127.0.0.1:6379 -listen 127.0.0.1:8082
+//
+// Then send this request, and the same to port 8082 at the same time. The second one gets 409.
+//
+//	curl -i -X POST 127.0.0.1:8081/orders/42/ship
+//
+// With -database redis://host:port, the service records each shipped order in that Redis, which
+// checks the fencing token. store.go has that check, and faults_test.go tests it.
+//
+// # Connect it to your Redis
+//
+//   - For Sentinel, give the Sentinels as -redis and the master's name as -master. For a Cluster,
+//     name several servers.
+//   - -cacert turns on TLS.
+//   - -replicas and -failover-guard set Config.MinReplicas and Config.FailoverGuard: see
+//     docs/production.md.
+//   - The credentials come from the environment: REDIS_PASSWORD, REDIS_USERNAME for an ACL user,
+//     and SENTINEL_PASSWORD.
+//
+// At its start, the service logs the findings of Locker.Check, and starts anyway.
+//
+// For Kubernetes, it answers /readyz, /livez and /metrics, and takes its name from POD_NAME.
+// probes.go has the probes, and docs/kubernetes.md has the manifest.
+//
+// # Shutdown
+//
+// After SIGTERM or Ctrl-C, the service finishes its requests and releases its locks. With a slow
+// request and a hung Redis, that can take 17 seconds. So allow 20 seconds before a SIGKILL, instead
+// of Docker's default of 10. If Redis stays down during the shutdown, the locks expire by their
+// TTL, and Close does not report that.
 package main
 
 import (
@@ -57,7 +89,7 @@ type service struct {
 	probes *probes
 }
 
-// work is what runs under the locks. Each function must stop when its context ends.
+// work is what runs under the locks. Each function must stop when its context is cancelled.
 type work struct {
 	ship     func(ctx context.Context, order uint64) error
 	report   func(ctx context.Context) error
@@ -83,7 +115,7 @@ func start(w work) int {
 	return 0
 }
 
-// run returns when ctx has ended and all work has stopped.
+// run returns when ctx is cancelled and all work has stopped.
 func run(ctx context.Context, w work) (err error) {
 	host, err := os.Hostname()
 	if err != nil {
@@ -189,7 +221,7 @@ func (s *service) check(ctx context.Context) {
 	s.log.Info("Redis checked", "findings", len(findings))
 }
 
-// serve answers requests until ctx ends, and then waits for those that have begun.
+// serve answers requests until ctx is cancelled, and then waits for those that have begun.
 func (s *service) serve(ctx context.Context, listener net.Listener) (err error) {
 	server := &http.Server{Handler: s.routes(), ReadTimeout: 5 * time.Second}
 	failed := make(chan error, 1)

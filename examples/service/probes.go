@@ -12,11 +12,28 @@ import (
 	"github.com/lilith/distlock"
 )
 
-// probes tells Kubernetes and Prometheus about a process that is a candidate for the lock "dispatcher".
+// probes tells Kubernetes and Prometheus about a process that is a candidate for the lock
+// "dispatcher". A deadlocked leader would renew its lease for ever, so the work has to report its
+// progress. To use the probes in your own program:
+//
+//  1. Copy this file, and change "dispatcher" to your key. Create p := &probes{locker: locker,
+//     patience: 10 * time.Second, grace: 5 * time.Second}.
+//  2. Call p.register with the ServeMux of the server that Kubernetes probes, and give Lead the
+//     function p.watch(dispatch).
+//  3. Let dispatch(ctx, progress) call progress from its own loop, more often than patience. Call
+//     it also when there is nothing to do, and after a failed attempt. Give each call that can
+//     block a shorter timeout, or an outage of your database restarts a healthy leader.
+//
+// Without progress, the liveness probe fails, and the kubelet sends SIGTERM. After the grace
+// period, the process releases its lock and exits. With the manifest of docs/kubernetes.md, a
+// standby leads about 25 s after a deadlock.
+//
+// The process is ready once Redis has granted it a trial lock, and it stays ready. So a wrong
+// address stops a rollout, but an outage fails no probe of a pod that is ready.
 type probes struct {
 	locker   *distlock.Locker
 	patience time.Duration        // the longest time between two reports of progress
-	grace    time.Duration        // at least that of the leader's lease
+	grace    time.Duration        // at least the grace period of the leader's lease
 	hasRedis atomic.Bool          // a trial lock has worked
 	term     atomic.Pointer[term] // nil in a standby
 }

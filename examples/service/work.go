@@ -8,7 +8,7 @@ import (
 	"github.com/lilith/distlock"
 )
 
-// The functions in this file stand for your work. Their context ends if the lock is lost.
+// The functions in this file stand for your work. Their context is cancelled if the lock is lost.
 
 // ship must do nothing if the order is shipped already: the lock keeps out a request at the same time, not a
 // later one. Its writes must check the fencing token, or a process that was paused could still make them. With
@@ -24,8 +24,9 @@ func report(ctx context.Context) error {
 	return sleep(ctx, time.Second)
 }
 
-// dispatch is the work of the leader, which goes on until its context ends. It must call progress
-// at least every ten seconds, also if it has nothing to do, or Kubernetes restarts the process.
+// dispatch is the work of the leader, which goes on until its context is cancelled. It must call
+// progress at least every ten seconds, even if it has nothing to do, or Kubernetes restarts the
+// process.
 func dispatch(ctx context.Context, progress func()) error {
 	for sleep(ctx, time.Second) == nil {
 		progress() // after each batch

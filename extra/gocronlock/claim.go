@@ -22,13 +22,13 @@ type claim struct {
 	key     string
 	options []distlock.Option
 
-	// trustOwner accepts any owner with a majority, without the wait for confirmation.
+	// trustOwner accepts any holder with a majority, without the wait for confirmation.
 	trustOwner bool
 
 	handle   *distlock.Handle
 	attempts int
-	token    string    // of the owner seen last
-	leaseEnd time.Time // of that owner when first seen; only an extended lease outlives it
+	token    string    // of the holder seen last
+	leaseEnd time.Time // of that holder when first seen; only an extended lease outlives it
 }
 
 // attempt sets c.handle, or fails. Its errors are meant for retry.
@@ -61,7 +61,7 @@ func (c *claim) checkOwner(ctx context.Context, refusal error) error {
 	return fmt.Errorf("%w: %w", errUnconfirmed, refusal)
 }
 
-// mayBeLeftover reports whether token has a mark of distlock: see design/format.md. Another library's owner records no
+// mayBeLeftover reports whether token has a mark of distlock: see design/format.md. Another library's holder records no
 // run, so a wait for it would repeat the job.
 func mayBeLeftover(token string) bool {
 	return strings.Contains(token, "-d15c-") || strings.Contains(token, "-d15b-")

@@ -9,12 +9,13 @@ import (
 
 // A Config has the options of a locker or an elector. The functions [New] and [NewElector] use the zero Config.
 type Config struct {
-	// RenewEvery is the interval of [distlock.WithRenewEvery]: at least 10 ms, or 0 for the RenewEvery of the
-	// Locker's [distlock.Config]. The methods of Config panic for any other value, because gocron would skip every run and
-	// report nothing.
+	// RenewEvery is the interval of [distlock.WithRenewEvery]. It is at least 10 ms, or 0 for the
+	// RenewEvery of the Locker's [distlock.Config]. The methods of Config panic for any other
+	// value, because gocron would skip every run and report nothing.
 	//
-	// With it, a leader whose key Redis has lost stops starting jobs sooner. It stops no job that is running, because
-	// gocron's context does not end with the lease. For that, call [distlock.Locker.Once] in the task, with the option.
+	// With a short interval, a leader notices sooner that its key is gone, and stops starting jobs.
+	// A job that is running goes on, because gocron does not cancel its context when the lease is
+	// lost. To stop such a job, call [distlock.Locker.Once] in the task, with WithRenewEvery.
 	RenewEvery time.Duration
 }
 

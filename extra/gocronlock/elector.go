@@ -30,11 +30,12 @@ type Elector struct {
 
 var _ gocron.Elector = (*Elector)(nil)
 
-// NewElector takes part in the election of the leader, until Close is called. The instance that holds the lock on key
-// leads. If it ends or does not reach enough nodes, another one leads within about Config.TTL.
+// NewElector makes this instance a candidate in the election of the leader, until Close is called.
+// The instance that holds the lock on key leads. If the leader dies or cannot reach Redis, another
+// instance leads within about one TTL of the Locker.
 //
-// NewElector does not wait for the first election; [Elector.IsLeader] does. The instance remains a
-// candidate however long the nodes are down or reject its requests.
+// NewElector does not wait for the first election, but [Elector.IsLeader] does. The instance
+// remains a candidate however long Redis is down or rejects its requests.
 //
 // Jobs that are due between two leaders are skipped, so use [New] for a job that runs once a day.
 // The package documentation has the details.
@@ -113,8 +114,8 @@ func (e *Elector) lead(ctx context.Context) error {
 	return nil
 }
 
-// IsLeader returns nil if this instance leads. It waits for the result of the first election, at
-// most until ctx ends or until ten seconds after NewElector. Later calls do not wait.
+// IsLeader returns nil if this instance leads. It waits for the result of the first election, but
+// only until ctx is cancelled or until ten seconds after NewElector. Later calls do not wait.
 //
 // Until the first election has a result, the error wraps that of the last attempt. It does not name
 // an outage that begins later.

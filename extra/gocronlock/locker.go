@@ -11,26 +11,31 @@ import (
 	"github.com/lilith/distlock"
 )
 
-// New returns a locker for gocron.WithDistributedLocker and gocron.WithDistributedJobLocker. A job that an instance
-// has run does not run again, on any instance, until period after gocron has asked for the lock.
+// New returns a locker for gocron.WithDistributedLocker and gocron.WithDistributedJobLocker. Once
+// an instance has run a job, no instance runs it again until period is over. The period starts when
+// gocron asks for the lock, and may equal the interval of the job.
 //
-// gocron skips a run if the job is running or was run within the period. While a job runs, its lease is extended. If
-// its instance dies, another one runs the job at its next tick after the lease has expired, which takes up to
-// Config.TTL. A run that takes longer than period leaves the job free for the next tick.
+// gocron skips a run if the job is running or has run within the period. While a job runs, its
+// lease is renewed. If its instance dies, the lease expires within the Locker's TTL, and another
+// instance runs the job at its next tick. A run that takes longer than period leaves the job free
+// for the next tick.
 //
-// The period may equal the interval of the job. A tick in the last tenth of a period, and in its last five seconds,
-// waits for the end instead of being skipped. The next period then counts from that end.
+// A tick that comes shortly before the end of a period waits for that end instead of being skipped.
+// The margin is a tenth of the period, and at most five seconds. The next period then counts from
+// that end.
 //
-// While too few nodes answer, a run is delayed for up to period, and then skipped. The same holds
-// while the nodes reject requests, as during the rotation of a password, but for a minute at most.
-// gocron.AfterLockError reports the cause; [distlock.Locker.Check] finds a wrong password at once.
+// A run can also be delayed:
 //
-// After a lost answer or a split vote, the key may be left over from a failed attempt, with no job
-// running. The instance then waits up to about Config.TTL to find out, before it runs or skips the
-// job.
+//   - While Redis is down, the run waits for up to period, and is then skipped.
+//     gocron.AfterLockError reports the cause.
+//   - While Redis rejects requests, as during the rotation of a password, the run waits in the same
+//     way, but for at most a minute. [distlock.Locker.Check] finds a wrong password at once.
+//   - After a lost answer or a split vote, the key may be left over from a failed attempt, with no
+//     job running. The instance waits for up to about one TTL to find out, and then runs or skips
+//     the job.
 //
-// The completion record of a delayed run lasts at least ten seconds, or for period if that is shorter,
-// so that other instances that waited too learn of it.
+// The completion record of a delayed run lasts at least ten seconds, or for period if that is
+// shorter, so that other waiting instances learn of it.
 //
 // New panics if period is not positive, because gocron would skip every run and report nothing.
 func New(l *distlock.Locker, period time.Duration) gocron.Locker { return Config{}.New(l, period) }

@@ -41,14 +41,17 @@ func WithMeterProvider(p metric.MeterProvider) Option {
 	return func(r *recorder) { r.meters = p }
 }
 
-// WithKeyName adds the attribute distlock.lock.key to all metrics but distlock.lock.votes. Its value is
-// name(key). Each value is a time series of its own, so name must map keys like "order:4711" to one like
+// WithKeyName splits the metrics by a name that you derive from each key. It adds the attribute
+// distlock.lock.key, with the value name(key), to all metrics but distlock.lock.votes.
+//
+// Each value is a time series of its own, so name must map keys like "order:4711" to one name like
 // "order". The counters of a name exist from its first attempt.
 func WithKeyName(name func(key string) string) Option {
 	return func(r *recorder) { r.keyName = name }
 }
 
-// WithTrace also calls the hooks of t, after those of this package. Use it for those of sloglock.New.
+// WithTrace also calls the hooks of t, after those of this package. Pass the result of sloglock.New
+// to get logs as well as metrics.
 func WithTrace(t *distlock.Trace) Option {
 	return func(r *recorder) {
 		if t != nil {
