@@ -28,6 +28,7 @@ func TestADeadReplicaCostsFewConnections(t *testing.T) {
 		h, err := newLocker(t, distlock.Config{}, client).Acquire(background, strconv.Itoa(i), distlock.WithAutoExtend())
 		require.NoError(t, err)
 		leases = append(leases, h)
+		time.Sleep(time.Second) // Renewals that coincide would make the pool grow at a random time.
 	}
 	observer := master.Client()
 	connections := func() int {

@@ -23,6 +23,13 @@ func onAll(servers []*redistest.Server, command ...any) {
 	}
 }
 
+// onAllAfter calls onAll after d. The test waits for that, because a waiter may get the lock before the last server has the command.
+func onAllAfter(t *testing.T, d time.Duration, servers []*redistest.Server, command ...any) {
+	done := make(chan struct{})
+	time.AfterFunc(d, func() { defer close(done); onAll(servers, command...) })
+	t.Cleanup(func() { <-done })
+}
+
 // holdUnwatched returns a lease whose holder notices nothing, as one that hangs or is cut off.
 func holdUnwatched(t *testing.T, servers []*redistest.Server, ttl time.Duration) *distlock.Handle {
 	h, err := newLocker(t, distlock.Config{NoRecovery: true}, redistest.Clients(servers)...).Acquire(background, "k", distlock.WithTTL(ttl))
@@ -144,7 +151,7 @@ func TestAStandbyThatWasCutOffAllowsForTheRenewalsThatItHasMissed(t *testing.T) 
 func TestTheWaiterOfABusyKeyDoesNotSitOutALease(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		holdUnwatched(t, servers, time.Minute)
-		time.AfterFunc(200*time.Millisecond, func() { onAll(servers, "FLUSHALL") })
+		onAllAfter(t, 200*time.Millisecond, servers, "FLUSHALL")
 		pollsOften := distlock.Config{RetryDelay: 20 * time.Millisecond, MaxRetryDelay: 20 * time.Millisecond, NoWakeups: true}
 		require.NoError(t, second(newLocker(t, pollsOften, redistest.Clients(servers)...).WaitForLock(background, "k", 3*time.Second)))
 	})
@@ -153,8 +160,8 @@ func TestTheWaiterOfABusyKeyDoesNotSitOutALease(t *testing.T) {
 func TestAWaiterForgetsAHolderThatHasASuccessor(t *testing.T) {
 	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
 		holdUnwatched(t, servers, time.Minute)
-		time.AfterFunc(3*time.Second, func() { onAll(servers, "SET", "k", "another library", "PX", 60_000) })
-		time.AfterFunc(6*time.Second, func() { onAll(servers, "FLUSHALL") })
+		onAllAfter(t, 3*time.Second, servers, "SET", "k", "another library", "PX", 60_000)
+		onAllAfter(t, 6*time.Second, servers, "FLUSHALL")
 		require.NoError(t, second(newLocker(t, distlock.Config{}, redistest.Clients(servers)...).WaitForLock(background, "k", 9*time.Second)))
 	})
 }
