@@ -91,7 +91,7 @@ func readFile(t *testing.T, path ...string) string {
 func TestTheManualHasTheCommittedValues(t *testing.T) {
 	summary := strings.ReplaceAll(readFile(t, "report", report.MarkdownFile), " · ", " | ")
 	isValue := regexp.MustCompile(`^ (\*\*|≈ )?[0-9][0-9.,]*( [µm]?s| [KM]iB| B|/s)?\** $`)
-	tables := regexp.MustCompile(`(?s)<!-- figures -->.*?<!-- /figures -->`).FindAllString(readFile(t, "../docs/performance.md"), -1)
+	tables := regexp.MustCompile(`(?s)<!-- figures -->.*?<!-- /figures -->`).FindAllString(readFile(t, "../docs/comparison.md"), -1)
 	cells := slices.DeleteFunc(strings.Split(strings.Join(tables, ""), "|"), func(cell string) bool {
 		return !isValue.MatchString(cell)
 	})

@@ -125,7 +125,7 @@ func write(cmd *cli.Command, record *report.Record, dir string) error {
 	if err := record.WriteCommitted(committedDir); err != nil {
 		return fmt.Errorf("--update: %w", err)
 	}
-	_, err = fmt.Fprintf(out, "updated: %s; copy its values to docs/performance.md\n",
+	_, err = fmt.Fprintf(out, "updated: %s; copy its values to docs/comparison.md\n",
 		filepath.Join(committedDir, report.MarkdownFile))
 	return err
 }

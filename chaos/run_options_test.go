@@ -33,11 +33,11 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 	}
 }
 
-func TestTheManualNamesEachScenario(t *testing.T) {
-	page, err := os.ReadFile("../docs/chaos.md")
+func TestTheReferenceDescribesEachScenario(t *testing.T) {
+	page, err := os.ReadFile("run_scenarios.go")
 	require.NoError(t, err)
 	for _, name := range chaos.Scenarios() {
-		require.Contains(t, string(page), "| `"+name+"` |")
+		require.Contains(t, string(page), "//   - "+name+": ")
 	}
 }
 

@@ -59,5 +59,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Redis evicts keys, or a master has too many replicas for MinReplicas, so a lock can get two owners.
+          summary: Redis evicts keys, or a master has too many replicas for MinReplicas, so a lock can get two holders.
           description: Run distlock check with the settings of your program. It names the cause and the remedy.

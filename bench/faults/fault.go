@@ -20,7 +20,7 @@ type fault struct {
 var faults = []fault{
 	{"the work outlasts the TTL", oneServer, longWork},
 	{"the holder is paused", oneServer, holderPaused},
-	{"the holder is cut off", oneServer, holderCutOff},
+	{"the holder is partitioned", oneServer, holderCutOff},
 	{"the holder is killed", oneServer, holderKilled},
 	{"the reply to a lock is lost", oneServer, grantLost},
 	{"the reply to a release is lost", oneServer, releaseLost},
@@ -33,7 +33,7 @@ var faults = []fault{
 	{"a lock is on two of three masters, and one restarts empty", quorum, restartInMajority},
 	{"the only Redis restarts empty", oneServer, restart},
 	{"the same, but nobody else wants the lock", oneServer, restartWithoutRival},
-	{"the only Redis restarts empty while the holder is cut off", oneServer, restartWithoutHolder},
+	{"the only Redis restarts empty while the holder is partitioned", oneServer, restartWithoutHolder},
 	{"the same, but the other process is a standby that waits", oneServer, restartBesideStandby},
 	{"a failover loses the last writes", replicated, failover},
 }
@@ -65,7 +65,7 @@ func holderPaused(t *trial) outcome {
 	t.check(t.first.process.Suspend())
 	t.lockAtLast(t.second)
 	t.second.claim()
-	t.require(t.second.write(), "the database has refused the write of the present owner")
+	t.require(t.second.write(), "the database has refused the write of the present holder")
 	t.check(t.first.process.Resume())
 	return outcome{staleWrite: t.first.write()}
 }

@@ -12,12 +12,12 @@ const noticeable = 2 * time.Second
 // An outcome is what the users of a lock have seen in one trial.
 type outcome struct {
 	twoOwners     time.Duration // for which two processes worked under the lock
-	staleWrite    bool          // the database has accepted a former owner's write
+	staleWrite    bool          // the database has accepted a former holder's write
 	workCancelled bool          // the holder was told to stop, although it could have kept the lock
 	failedCall    bool          // a call for a free lock has failed
 	falseError    bool          // a release has freed the lock, and yet failed
 	noLock        time.Duration // for which a lock that was free, or had no live holder, could not be had
-	toStop        time.Duration // from telling a holder to stop until the next owner began
+	toStop        time.Duration // from telling a holder to stop until the next holder began
 
 	// Only the rows on availability count calls and leases.
 	failedCalls, lostLeases share
@@ -36,7 +36,7 @@ func (o outcome) String() string {
 			seen = append(seen, text)
 		}
 	}
-	add(o.twoOwners > 0, "**two owners for "+seconds(o.twoOwners)+"**")
+	add(o.twoOwners > 0, "**two holders for "+seconds(o.twoOwners)+"**")
 	add(o.staleWrite, "**stale write**")
 	add(o.workCancelled, "work cancelled")
 	add(o.failedCall, "failed call")

@@ -153,7 +153,7 @@ func (p *Program) Serve(n int, reply *Reply) error { //nolint:unparam // net/rpc
 // fencedSet is the script of docs/fencing.md. Without fencing tokens every writer passes 0, so it refuses nothing.
 var fencedSet = redis.NewScript(`
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
-	return redis.error_reply("STALE a later owner has begun")
+	return redis.error_reply("STALE a later holder has begun")
 end
 return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)
 

@@ -24,22 +24,22 @@ func TestEveryCommandRuns(t *testing.T) {
 	t.Parallel()
 	tier.RequireRedis(t)
 	server, sentinels := redistest.Start(t), behindSentinel(t, nil)
-	own := redistest.ClosedAddr(t) // the README starts a server there
-	sh := newShell(t, append(sentinels.addresses, "127.0.0.1:6379", own,
+	own := redistest.Start(t) // for the README's program
+	sh := newShell(t, append(sentinels.addresses, "127.0.0.1:6379", own.Addr(),
 		"redis.example.com:6379", server.Addr(), "staging.example.com:6379", server.Addr(),
-		"-h redis.example.com", "-p "+portOf(server.Addr()), "redis-server ", "redis-server --port "+portOf(own)+" "))
+		"-h redis.example.com", "-p "+portOf(server.Addr())))
 	for _, page := range pages(t) {
-		if page == manual("production.md") {
-			continue // see TestCheckFindsNoRiskAfterEachRecipe
-		}
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "password.txt"), []byte("secret\n"), 0o600))
 		for _, b := range blocks(t, page) {
-			if isProgram(b) {
-				require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(localize(t, sh.local, b.text)), 0o600))
-			}
 			commands := scheduled(t, b)
-			if b.language == "sh" {
+			isRecipe := page == manual("quorum.md") || page == manual("production.md") && !strings.Contains(b.text, "ACL SETUSER")
+			switch {
+			case isRecipe: // see recipes_test.go
+			case isProgram(b):
+				require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(localize(t, sh.local, b.text)), 0o600))
+				commands = []string{"go mod init example\n" + blocks(t, page)[0].text + "go run ."}
+			case b.language == "sh":
 				commands = []string{b.text}
 			}
 			for _, command := range commands {
@@ -48,9 +48,8 @@ func TestEveryCommandRuns(t *testing.T) {
 			}
 		}
 	}
-	require.NotContains(t, sh.run(t, t.TempDir(), "distlock check --node 127.0.0.1:6379"), "append", "the README's server loses locks")
-	require.NoError(t, redistest.NewClient(t, own).Get(t.Context(), "{myapp:export}:fence").Err(), "the README's program")
-	require.NoError(t, server.Try("AUTH", "app", "secret"), "the user of operating.md")
+	require.Equal(t, int64(1), own.Do("EXISTS", "{myapp:export}:fence"), "the README's program")
+	require.NoError(t, server.Try("AUTH", "app", "secret"), "the user of production.md")
 }
 
 func portOf(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
@@ -109,7 +108,7 @@ type shell struct {
 }
 
 // tools replace programs, so that the commands of the pages stay in the directory of the test, use its servers
-// and end soon. REAL_GO, REAL_SERVER and REPOSITORY are in the environment.
+// and end soon. REAL_GO and REPOSITORY are in the environment.
 var tools = map[string]string{
 	"go": `case "$*" in
 *@latest) # would download this module
@@ -136,9 +135,8 @@ chaos*) # The long run has a run with scenarios. This one is too short for a ver
 	exit $code ;;
 esac
 exec "$0.real" "$@"`,
-	"redis-server": `exec timeout --foreground 600 "$REAL_SERVER" "$@" # also if the test is killed`,
-	"report":       `echo "the report"`,
-	"worker":       `echo "the work"`,
+	"report": `echo "the report"`,
+	"worker": `echo "the work"`,
 }
 
 // newShell takes pairs of an address in the pages and its replacement.
@@ -153,12 +151,9 @@ func newShell(t *testing.T, addresses []string) *shell {
 	repository, err := filepath.Abs(root)
 	require.NoError(t, err)
 	sh := &shell{local: strings.NewReplacer(append(addresses, "/usr/local/bin/", "")...)}
-	sh.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "REPOSITORY="+repository)
-	for variable, name := range map[string]string{"REAL_GO": "go", "REAL_SERVER": "redis-server"} {
-		path, err := exec.LookPath(name)
-		require.NoError(t, err)
-		sh.env = append(sh.env, variable+"="+path)
-	}
+	realGo, err := exec.LookPath("go")
+	require.NoError(t, err)
+	sh.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "REPOSITORY="+repository, "REAL_GO="+realGo)
 	return sh
 }
 

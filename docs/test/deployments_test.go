@@ -23,7 +23,7 @@ import (
 func manualsTable(t *testing.T) (rows []deployment.Row) {
 	words := map[string]deployment.Protections{
 		"persistence": deployment.Persistence, "`RestartGuard`": deployment.Guard, "`FailoverGuard`": deployment.FailoverGuard,
-		"`MinReplicas` set to the number of replicas": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
+		"`MinReplicas` for all replicas": deployment.Confirmation, "`noeviction`": deployment.NoEviction,
 	}
 	page := read(t, manual("production.md"))
 	lines := strings.Split(regexp.MustCompile(`(?s)\| deployment \|.*?\|\n\n`).FindString(page), "\n")
@@ -32,7 +32,7 @@ func manualsTable(t *testing.T) (rows []deployment.Row) {
 	for _, line := range lines[2 : len(lines)-2] {
 		cells := strings.Split(line, "|")
 		for i := 2; i < len(cells); i++ {
-			cell := strings.TrimSuffix(strings.TrimSpace(cells[i]), " (protects only locks)")
+			cell := strings.TrimSpace(cells[i])
 			if needs, forLocks, _ := strings.Cut(cell, ", or "); needs != "" {
 				rows = append(rows, deployment.Row{
 					Kind: deployment.Kind(strings.TrimSpace(cells[1])), Event: deployment.Event(strings.TrimSpace(events[i])),

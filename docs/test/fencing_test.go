@@ -22,7 +22,7 @@ func update(ctx context.Context, db *sql.DB, statement string, args ...any) erro
 		return err
 	}
 	if n, err := result.RowsAffected(); err != nil || n == 0 {
-		return errors.Join(errors.New("a later owner has begun, or there is no such row"), err)
+		return errors.Join(errors.New("a later holder has begun, or there is no such row"), err)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ if tonumber(ARGV[1]) <= 0 then
 	return redis.error_reply("NOFENCE the writer has no fencing token")
 end
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
-	return redis.error_reply("STALE a later owner has begun")
+	return redis.error_reply("STALE a later holder has begun")
 end
 return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)
 

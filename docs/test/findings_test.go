@@ -13,10 +13,9 @@ import (
 // The page is also the record of the promised ids, so an id that is renamed or removed fails here.
 func TestTheManualListsEachFindingUnderItsSeverity(t *testing.T) {
 	var listed, defined []string
-	for section := range strings.SplitSeq(read(t, manual("findings.md")), "\n## ") {
-		severity, _, _ := strings.Cut(section, "\n")
-		for _, row := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(section, -1) {
-			listed = append(listed, strings.ToLower(severity)+" "+row[1])
+	for _, row := range regexp.MustCompile(`(?m)^\| (unsafe|risky|advice) \|.*\|(.*)\|$`).FindAllStringSubmatch(read(t, manual("command.md")), -1) {
+		for id := range strings.SplitSeq(row[2], ",") {
+			listed = append(listed, row[1]+" "+strings.Trim(id, " `"))
 		}
 	}
 	ids := make(map[string]bool)

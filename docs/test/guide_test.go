@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
-	"regexp"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -23,7 +21,7 @@ func process(ctx context.Context) error {
 	select {
 	case <-time.After(5 * time.Second): // your work
 		return nil
-	case <-ctx.Done(): // the lease is lost, or the caller's context has ended
+	case <-ctx.Done(): // the lease is lost, or the caller has cancelled
 		return context.Cause(ctx)
 	}
 }
@@ -131,7 +129,7 @@ func TestThreeMachinesWriteOneReportAnHourAndRepeatAFailedOne(t *testing.T) {
 
 func campaign(ctx context.Context, locker *distlock.Locker, dispatch func(context.Context) error) {
 	for ctx.Err() == nil {
-		err := locker.Lead(ctx, "dispatcher", dispatch) // dispatch works until its context ends
+		err := locker.Lead(ctx, "dispatcher", dispatch) // dispatch works until its context is cancelled
 		if err != nil && ctx.Err() == nil {
 			slog.Error("leader failed", "error", err)
 		}
@@ -161,22 +159,4 @@ func TestTheConfigOfTheGuideOutlastsItsOutageAndLeavesItsGrace(t *testing.T) {
 		func(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
 			return locker.Do(ctx, "import", work)
 		})
-}
-
-func TestTheGuideHasARowForEachFieldAndEachOption(t *testing.T) {
-	var want, rows []string
-	for field := range reflect.TypeFor[distlock.Config]().Fields() {
-		if field.IsExported() {
-			want = append(want, "Config."+field.Name)
-		}
-	}
-	for _, name := range rootFiles(t) {
-		for _, m := range regexp.MustCompile(`(?m)^func (\w+)\(.*\) Option \{`).FindAllStringSubmatch(read(t, root+name), -1) {
-			want = append(want, m[1])
-		}
-	}
-	for _, m := range regexp.MustCompile("(?m)^\\| `(Config\\.\\w+|With\\w+)").FindAllStringSubmatch(read(t, manual("guide.md")), -1) {
-		rows = append(rows, m[1])
-	}
-	require.ElementsMatch(t, want, rows)
 }

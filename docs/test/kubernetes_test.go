@@ -58,7 +58,7 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	t.Setenv("PATH", dir)
 
 	var manifest cronJob
-	require.NoError(t, yaml.Unmarshal([]byte(yamlBlocks(t, "scheduled-jobs.md")[0]), &manifest))
+	require.NoError(t, yaml.Unmarshal([]byte(yamlBlocks(t, "kubernetes.md")[3]), &manifest))
 	container := manifest.Spec.JobTemplate.Spec.Template.Spec.Containers[0]
 	local := strings.NewReplacer(container.Mounts[0].Path, dir, "redis.example.com:6379", server.Addr(), "--wait=1h", "--wait=1m")
 	command := strings.Split(local.Replace(strings.Join(container.Command, "\n")), "\n")

@@ -30,7 +30,7 @@ func workUntilLost(ctx context.Context, locker *distlock.Locker, work func(conte
 		return err
 	}
 	defer handle.Release(ctx)           // in case of a panic
-	held, cancel := handle.Context(ctx) // ends with ctx and with the lease
+	held, cancel := handle.Context(ctx) // cancelled with ctx, and if the lease is lost
 	defer cancel()
 	return errors.Join(work(held), handle.Release(ctx)) // ErrLost if the lease did not last
 }
@@ -110,7 +110,7 @@ func resume(ctx context.Context, locker *distlock.Locker, message []byte, work f
 		return err
 	}
 	defer handle.Release(ctx)
-	held, cancel := handle.Context(ctx) // ends with ctx and with the lease
+	held, cancel := handle.Context(ctx) // cancelled with ctx, and if the lease is lost
 	defer cancel()
 	return errors.Join(work(held), handle.Release(ctx))
 }

@@ -1,9 +1,9 @@
 // Package docs_test runs the code and the commands of README.md and of the pages in docs/.
 //
-//   - A Go block is copied verbatim from the test file of its page, or from examples/service. The README's
-//     program is saved as main.go, in a module outside the checkout, for the commands that follow it.
+//   - A Go block is copied verbatim from a test of this module. The README's program runs in a module
+//     outside the checkout.
 //   - A shell block, marked sh, runs on servers of the test: see commands_test.go.
-//   - Each recipe of production.md runs on servers with its own settings: see recipes_test.go.
+//   - Each recipe of production.md and quorum.md runs on servers with its own settings: see recipes_test.go.
 //   - A crontab also runs against servers that are down: see crontab_test.go.
 //   - The command of the CronJob runs: see kubernetes_test.go.
 //   - The Deployments of kubernetes.md go through a rolling update and faults: see kubernetes_leader_test.go.

@@ -14,6 +14,7 @@ import (
 	"github.com/lilith/distlock/examples/mutex"
 	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/single"
 )
 
 // averageWait returns how long Acquire waits for a held lock on average, in virtual time.
@@ -76,7 +77,7 @@ func TestInspectReplacesTheTTLAndMetadataOfRedislock(t *testing.T) {
 }
 
 func portedMutex(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
-	return locker.Do(ctx, "job", work, // work gets a context that ends with the lock
+	return locker.Do(ctx, "job", work, // work's context is cancelled if the lock is lost
 		distlock.WithTTL(8*time.Second),   // redsync's default expiry
 		distlock.WithWait(5*time.Second),  // about as long as redsync's 32 tries
 		distlock.WithMaxHold(time.Minute)) // more than the work ever takes
@@ -201,4 +202,28 @@ func TestTheMutexToCopyStopsWorkThatOutlastsIt(t *testing.T) {
 		require.ErrorIs(t, err, distlock.ErrLost)
 		require.InDelta(t, 20, time.Since(start).Seconds(), 0.3)
 	})
+}
+
+func portedProgram(ctx context.Context, client redis.UniversalClient, work func(context.Context) error) error {
+	locker, err := single.New(client, distlock.Config{NoWakeups: true}) // NoWakeups until no old process is left
+	if err != nil {
+		return err
+	}
+	defer locker.Close()
+	return portedMutex(ctx, locker, work)
+}
+
+func TestAPortedProgramKeepsTheNamesOfItsKeys(t *testing.T) {
+	servers, clients := redistest.Minis(t, 1)
+	require.NoError(t, portedProgram(t.Context(), clients[0], func(context.Context) error {
+		require.True(t, servers[0].Exists("job"))
+		return nil
+	}))
+}
+
+func TestTheTTLOfRedsyncOutlastsAnOutageOfFourSeconds(t *testing.T) {
+	requireOutageAndGrace(t, distlock.Config{}, 4*time.Second, time.Second,
+		func(ctx context.Context, locker *distlock.Locker, work func(context.Context) error) error {
+			return locker.Do(ctx, "import", work, distlock.WithTTL(8*time.Second))
+		})
 }

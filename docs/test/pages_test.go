@@ -63,7 +63,7 @@ func isProgram(b block) bool { return strings.HasPrefix(b.text, "package main") 
 
 func TestEveryGoBlockIsInATest(t *testing.T) {
 	var source strings.Builder
-	for _, file := range glob(t, "*_test.go", "faults/*.go", "fence/*.go", root+"examples/*/*.go") {
+	for _, file := range glob(t, "*_test.go", "faults/*.go", "fence/*.go") {
 		source.WriteString(read(t, file))
 	}
 	indent := regexp.MustCompile(`(?m)^\t+`)

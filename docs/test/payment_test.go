@@ -16,13 +16,13 @@ import (
 func pay(
 	ctx context.Context, locker *distlock.Locker, db *sql.DB, id string, transfer func(context.Context, string, int64) error,
 ) error {
-	return locker.Do(ctx, "payment:"+id, func(ctx context.Context) error { // this ctx ends when the lease does
+	return locker.Do(ctx, "payment:"+id, func(ctx context.Context) error { // this ctx is cancelled if the lease is lost
 		fence := distlock.FromContext(ctx).FencingToken()
 		var amount int64
 		var paid bool
 		err := db.QueryRowContext(ctx, "UPDATE payment SET fence = $1 WHERE id = $2 AND fence <= $1 AND $1 > 0 RETURNING amount, paid",
 			fence, id).Scan(&amount, &paid)
-		if err != nil || paid { // sql.ErrNoRows: a later owner has begun, or fence is 0
+		if err != nil || paid { // sql.ErrNoRows: a later holder has begun, or fence is 0
 			return err
 		}
 		if err := transfer(ctx, id, amount); err != nil {

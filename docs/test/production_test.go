@@ -63,7 +63,7 @@ func newOnCluster(addrs []string, password string) (*distlock.Locker, redis.Univ
 }
 
 func newQuorum(addrs []string, password string) (*distlock.Locker, []redis.UniversalClient, error) {
-	clients := make([]redis.UniversalClient, len(addrs)) // one for each master
+	clients := make([]redis.UniversalClient, len(addrs)) // one for each node
 	for i, addr := range addrs {
 		clients[i] = redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	}

@@ -6,10 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
+	"github.com/lilith/distlock/internal/test/redistest"
 	"github.com/lilith/distlock/memory"
+	"github.com/lilith/distlock/redlock"
 )
 
 func TestTheShortCallsOfTheREADMERunTheirWorkInOneProcess(t *testing.T) {
@@ -37,7 +40,20 @@ func TestTheShortCallsOfTheREADMERunTheirWorkInOneProcess(t *testing.T) {
 			_, err := lockerOn(t, &server).TryAcquire(ctx, "dispatcher")
 			return err
 		}
-		err := locker.Lead(ctx, "dispatcher", dispatch) // until ctx ends or dispatch returns
+		err := locker.Lead(ctx, "dispatcher", dispatch) // until ctx is cancelled or dispatch returns
 		require.ErrorIs(t, err, distlock.ErrHeld)
 	})
+}
+
+func TestTheQuorumOfTheREADMELocksWithoutOneOfItsServers(t *testing.T) {
+	servers, clients := redistest.Minis(t, 3)
+	a, b, c := clients[0], clients[1], clients[2]
+	locker, err := redlock.New([]redis.UniversalClient{a, b, c}, distlock.Config{KeyPrefix: "myapp:"})
+	require.NoError(t, err)
+	defer locker.Close()
+	servers[0].SetError("LOADING Redis is loading the dataset in memory")
+	require.NoError(t, locker.Do(t.Context(), "export", func(context.Context) error {
+		require.True(t, servers[1].Exists("myapp:export") && servers[2].Exists("myapp:export"))
+		return nil
+	}))
 }

@@ -72,7 +72,7 @@ var installations = map[string]func(t *testing.T, settings []string) installatio
 			addresses: []string{"cluster.example.com:6379", addr}, locker: closed(t)(newOnCluster([]string{addr}, "")), guarded: c.Nodes[0],
 		}
 	},
-	"A quorum": func(t *testing.T, settings []string) installation {
+	"Set up": func(t *testing.T, settings []string) installation {
 		s := redistest.StartN(t, 3, settings...)
 		locker, clients, err := newQuorum([]string{s[0].Addr(), s[1].Addr(), s[2].Addr()}, "")
 		return installation{locker: closed(t, clients[1:]...)(locker, clients[0], err), addresses: []string{
@@ -142,10 +142,14 @@ func managed(t *testing.T, _ []string) installation {
 	}}
 }
 
-// recipe returns the server's settings in a section of production.md as arguments, and its commands.
+func recipePages(t *testing.T) string {
+	return read(t, manual("production.md")) + read(t, manual("quorum.md"))
+}
+
+// recipe returns the server's settings in a section of production.md or quorum.md as arguments, and its commands.
 func recipe(t *testing.T, heading string) (settings, commands []string) {
 	t.Helper()
-	_, section, found := strings.Cut(read(t, manual("production.md")), "\n## "+heading+"\n")
+	_, section, found := strings.Cut(recipePages(t), "\n## "+heading+"\n")
 	require.True(t, found)
 	section, _, _ = strings.Cut(section, "\n## ")
 	for _, m := range fenced.FindAllStringSubmatch(section, -1) {
@@ -163,7 +167,7 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 	t.Parallel()
 	tier.RequireRedis(t)
 	const others = 1 // the job for one replica, which has a test of its own
-	require.Equal(t, len(installations)+others, strings.Count(read(t, manual("production.md")), "```sh\ndistlock check"))
+	require.Equal(t, len(installations)+others, strings.Count(recipePages(t), "```sh\ndistlock check"))
 	for heading, install := range installations {
 		t.Run(heading, func(t *testing.T) {
 			settings, commands := recipe(t, heading)
@@ -199,7 +203,23 @@ func TestCheckFindsNoRiskAfterEachRecipe(t *testing.T) {
 	}
 }
 
-func TestTheThreeStepsOnAManagedServiceEndAsTheirTablesSay(t *testing.T) {
+func TestTheLoopForARollingRestartEndsOnlyWhenAllNodesAreUp(t *testing.T) {
+	t.Parallel()
+	tier.RequireRedis(t)
+	settings, _ := recipe(t, "Set up")
+	_, commands := recipe(t, "Restart the nodes")
+	s := redistest.StartN(t, 3, settings...)
+	sh := newShell(t, []string{"a.example.com:6379", s[0].Addr(), "b.example.com:6379", s[1].Addr(), "c.example.com:6379", s[2].Addr()})
+	var loop *exec.Cmd
+	s[0].RestartCleanly(func() {
+		var log string
+		loop, log = sh.start(t, t.TempDir(), commands[0])
+		require.Eventually(t, func() bool { return strings.Count(read(t, log), "[node-unreachable]") > 1 }, 3*time.Minute, 10*time.Millisecond)
+	})
+	require.NoError(t, loop.Wait())
+}
+
+func TestTheDrillOnAManagedServiceEndsAsThePageSays(t *testing.T) {
 	t.Parallel()
 	tier.RequireRedis(t)
 	_, commands := recipe(t, "Managed services")

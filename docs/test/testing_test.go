@@ -3,12 +3,14 @@ package docs_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/lilith/distlock"
 	"github.com/lilith/distlock/chaos"
+	"github.com/lilith/distlock/memory"
 	"github.com/lilith/distlock/redlock"
 	"github.com/lilith/distlock/single"
 )
@@ -48,4 +50,24 @@ func export(ctx context.Context) error {
 	case <-time.After(time.Second):
 		return nil
 	}
+}
+
+func TestWithPackageMemoryARestartRepeatsAJobAndFencingTokensGoOnRising(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var fences []int64
+		for range 2 {
+			locker, err := memory.New(distlock.Config{})
+			require.NoError(t, err)
+			for _, want := range []bool{true, false} {
+				ran, err := locker.Once(t.Context(), "report", time.Hour, func(ctx context.Context) error {
+					fences = append(fences, distlock.FromContext(ctx).FencingToken())
+					return process(ctx)
+				})
+				require.NoError(t, err)
+				require.Equal(t, want, ran)
+			}
+			require.NoError(t, locker.Close())
+		}
+		require.Less(t, fences[0], fences[1])
+	})
 }

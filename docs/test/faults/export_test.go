@@ -14,8 +14,14 @@ import (
 )
 
 func TestExportsNeverOverlap(t *testing.T) {
-	cluster, recorder := chaos.Embedded(t, 3), chaos.NewRecorder()
-	chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{})
+	cluster, recorder := chaos.Embedded(t, 3), chaos.NewRecorder()   // three servers in the test process
+	chaos.StartNemesis(t, cluster, recorder, chaos.NemesisOptions{}) // crashes, freezes and partitions them
+	runWorkers(t, cluster, recorder)                                 // your code
+	chaos.Verify(t, recorder)                                        // fails if two workers overlapped
+	chaos.VerifyReleased(t, recorder)                                // fails if a lock was never released
+}
+
+func runWorkers(t *testing.T, cluster *chaos.Cluster, recorder *chaos.Recorder) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	var workers sync.WaitGroup
@@ -25,7 +31,7 @@ func TestExportsNeverOverlap(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer locker.Close()
+		t.Cleanup(func() { _ = locker.Close() })
 		workers.Go(func() {
 			for ctx.Err() == nil { // under faults, errors are expected
 				_ = locker.Do(ctx, "export", func(held context.Context) error {
@@ -36,11 +42,9 @@ func TestExportsNeverOverlap(t *testing.T) {
 		})
 	}
 	workers.Wait()
-	chaos.Verify(t, recorder)
-	chaos.VerifyReleased(t, recorder)
 }
 
-// export stands for your work. It takes two TTLs, and stops when its context ends.
+// export stands for your work. It takes two TTLs, and stops when its context is cancelled.
 func export(ctx context.Context) error {
 	select {
 	case <-time.After(2 * time.Second):

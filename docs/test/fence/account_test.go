@@ -70,7 +70,7 @@ func update(ctx context.Context, db *sql.DB, statement string, args ...any) erro
 		return err
 	}
 	if n, err := result.RowsAffected(); err != nil || n == 0 {
-		return errors.Join(errors.New("a later owner has begun, or the token is 0"), err)
+		return errors.Join(errors.New("a later holder has begun, or the token is 0"), err)
 	}
 	return nil
 }

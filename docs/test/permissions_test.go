@@ -20,7 +20,7 @@ import (
 	"github.com/lilith/distlock/single"
 )
 
-// TestTheACLRuleIsSufficient gives a user the permissions of operating.md. The user then waits for a lock
+// TestTheACLRuleIsSufficient gives a user the permissions of production.md. The user then waits for a lock
 // without polling, so it needs a notification.
 func TestTheACLRuleIsSufficient(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
@@ -41,9 +41,9 @@ func TestTheACLRuleIsSufficient(t *testing.T) {
 	})
 }
 
-// aclRule returns the command of operating.md.
+// aclRule returns the command of production.md.
 func aclRule(t *testing.T) []any {
-	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, manual("operating.md")))
+	line := regexp.MustCompile("(?s)ACL SETUSER app .*?\n```").FindString(read(t, manual("production.md")))
 	require.NotEmpty(t, line)
 	words := strings.Fields(strings.NewReplacer("```", "", "'", "", "\\\n", "").Replace(line)) // as a shell does
 	words = append(words, ">secret")                                                           // from the standard input
@@ -54,7 +54,7 @@ func aclRule(t *testing.T) []any {
 	return command
 }
 
-// aclRuleFor returns aclRule, with the changes that operating.md names if the server is Redis 6.
+// aclRuleFor returns aclRule, with the changes that production.md names if the server is Redis 6.
 func aclRuleFor(t *testing.T, server *redistest.Server) []any {
 	if server.Try("ACL", "SETUSER", "other", "(+get)") == nil {
 		return aclRule(t)

@@ -14,7 +14,7 @@ import (
 
 func leadInBatches(ctx context.Context, locker *distlock.Locker, batch func(context.Context) error) error {
 	return locker.Lead(ctx, "dispatcher", func(ctx context.Context) error {
-		held, cancel := distlock.FromContext(ctx).Context(context.WithoutCancel(ctx)) // ends only if the lease is lost
+		held, cancel := distlock.FromContext(ctx).Context(context.WithoutCancel(ctx)) // cancelled only if the lease is lost
 		defer cancel()
 		for ctx.Err() == nil { // no new batch after a shutdown
 			if err := batch(held); err != nil {

@@ -83,6 +83,6 @@ func TestThePageHasEachExportedMetricAndItsHooksAlsoLog(t *testing.T) {
 	names := regexp.MustCompile(`# TYPE (distlock\w+)`).FindAllStringSubmatch(scrape(mux), -1)
 	require.Len(t, names, 7)
 	for _, name := range names {
-		require.Contains(t, read(t, manual("observability.md")), "| `"+name[1]+"` |")
+		require.Contains(t, read(t, manual("operations.md")), "| `"+name[1]+"` |")
 	}
 }

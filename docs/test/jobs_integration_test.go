@@ -15,7 +15,7 @@ import (
 func TestAJobCanBePausedAndAFailedRunNeedNotBeRepeated(t *testing.T) {
 	t.Parallel()
 	sh := newShell(t, []string{"redis.example.com:6379", redistest.Start(t).Addr()})
-	all := blocks(t, manual("scheduled-jobs.md"))
+	all := blocks(t, manual("jobs.md"))
 	pause := strings.TrimSpace(all[slices.IndexFunc(all, func(b block) bool { return strings.Contains(b.text, "--keep") })].text)
 	const (
 		key     = " --node redis.example.com:6379 --key myapp:nightly-report "
