@@ -88,7 +88,7 @@ func TestChaosHelpNamesEveryFaultAndExitCode(t *testing.T) {
 		require.Contains(t, stdout, r.String())
 	}
 	for _, name := range chaos.Scenarios() {
-		require.Contains(t, stdout, name)
+		require.Regexp(t, `(?m)^  `+name+`  +[A-Z]`, stdout, "each scenario has its question")
 	}
 	for _, code := range []string{"0  Passed", "1  Violated", "2  Inconclusive"} {
 		require.Contains(t, stdout, code)

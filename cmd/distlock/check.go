@@ -23,71 +23,31 @@ import (
 )
 
 func newCheck() *cli.Command {
-	const keyUsage = "the `KEY` of a distlock run, instead of --prefix. " +
-		"With --failover-guard, check starts the guard that this run uses"
+	const keyUsage = "check for the `KEY` of a distlock run instead of a prefix; " +
+		"with --failover-guard, start the guard that the run uses"
 	return &cli.Command{
-		Name:  "check",
-		Usage: "find server settings that make locks unsafe",
-		UsageText: `Example:
-  distlock check --node redis.example.com:6379 --prefix myapp: --ttl 5m
-
-Usage:
-  distlock check --node URL [options]`,
-		Description: `The command takes a trial lock for a moment, and lists each problem with its
-remedy. Give the --prefix, --ttl, --min-replicas and guard that your locks use.
-If it finds no problem, it prints "sound: nothing to change".
-A new --failover-guard delays the first locks. The trial lock starts that wait,
-so run check before you deploy the guard.
-The recovery restores most locks that a restart or a failover of Redis loses,
-but not all. So a server that can lose locks stays risky, and its finding says
-what remains.
-
-On a quorum of three or more nodes, check --strict exits with 0 only if any one
-node may be stopped now. In a rolling restart, repeat it before each node.
-
-With --features it also uses each feature of the library for a moment, on keys
-of its own, and prints a table of what works. That does not change the exit
-code. Standard output then names no address, user or key, so you can share it:
-it has the ids of the problems, and their texts follow on standard error.
-
-Each problem ends with its id in brackets. If you have decided to live with a
-risk, give its id to --accept. The finding is still printed, without its remedy,
-but it no longer affects the exit code. No unsafe finding can be accepted.
-
-Severities:
-  unsafe  two processes can hold one lock, or a setting prevents locking
-  risky   one more event, such as a restart, can give a lock two owners; or a
-          server grants no locks right now, because it is down, failing, or
-          within the longer guard of another process; or a node of a quorum
-          has restarted, and does not count yet
-  advice  locks work, with a minor problem. Examples: a failover followed by a
-          restart would lose locks; a restart would repeat a job of --once;
-          something is slow, or could not be verified
-
-Exit codes:
-  0   nothing is unsafe; without --strict, there may be a risk
-  1   something is unsafe; with --strict, also a risk that is not accepted
-  64  usage: a flag is missing or wrong
-  69  unavailable: no server answered, or the trial lock failed (on a quorum:
-      no majority counts). The pause of a guard or of the recovery is no failure`,
+		Name:        "check",
+		Usage:       "find server settings that make locks unsafe",
+		UsageText:   checkUsage,
+		Description: checkDescription,
 		Flags: append(
 			connect.ServerFlags(),
 			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of your keys, for the trial lock"},
 			&cli.StringFlag{Name: "key", OnlyOnce: true, Usage: keyUsage},
-			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, DefaultText: "30s", Usage: "the `TIME` of your longest lease"},
+			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, DefaultText: "30s", Usage: "your longest TTL is `TIME`"},
 			&cli.DurationFlag{
 				Category: connect.Faults, Name: "restart-guard", DefaultText: "off",
-				Usage: "the `TIME` for which your locks ignore a restarted server",
+				Usage: "the `TIME` of your RestartGuard",
 			},
 			&cli.DurationFlag{
 				Category: connect.Faults, Name: "failover-guard", DefaultText: "off",
-				Usage: "the `TIME` for which your locks stop after a failover",
+				Usage: "the `TIME` of your FailoverGuard",
 			},
 			connect.NoRecoveryFlag(connect.Faults),
 			connect.NoFencingFlag(""),
 			&cli.BoolFlag{Name: "features", Usage: "also try each feature, and print a table of what works"},
-			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky, as a deployment pipeline should"},
-			&cli.StringSliceFlag{Name: "accept", Usage: "do not fail for the risky findings with this `ID`; repeat it for several"},
+			&cli.BoolFlag{Name: "strict", Usage: "also exit with 1 if something is risky; use this in CI"},
+			&cli.StringSliceFlag{Name: "accept", Usage: "do not fail for the risk with this `ID`; repeat the flag for several risks"},
 			&cli.BoolFlag{Name: "json", Usage: "write JSON"},
 		),
 		Action: check,

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v3"
 
+	"github.com/lilith/distlock/cmd/distlock/internal/completion"
 	"github.com/lilith/distlock/cmd/distlock/internal/connect"
 	"github.com/lilith/distlock/cmd/distlock/internal/exit"
 )
@@ -58,6 +61,83 @@ func TestHelpListsEveryFlagWithTheNameOfItsValue(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestEachHelpTopicIsListedAndPrinted(t *testing.T) {
+	overview := strings.Join(helpOf(t), "\n")
+	for _, topic := range helpTopics() {
+		require.Regexp(t, `(?m)^  `+topic.Name+` +`+regexp.QuoteMeta(topic.Usage)+`$`, overview)
+		require.Equal(t, 1, strings.Count(overview, "\n  "+topic.Name+" "), "a topic is not listed as a command")
+		require.Contains(t, strings.Join(helpOf(t, "run"), "\n"), "distlock help "+topic.Name)
+
+		code, stdout, stderr := inProcess("help", topic.Name)
+		require.Zero(t, code, stderr)
+		require.Empty(t, stderr)
+		require.Contains(t, stdout, topic.Description)
+		for line := range strings.SplitSeq(stdout, "\n") {
+			require.LessOrEqual(t, len(line), 80, line)
+		}
+	}
+}
+
+func TestHelpPointsOnlyToTopicsThatExist(t *testing.T) {
+	pointer := regexp.MustCompile(`distlock\s+help\s+([a-z-]+)`)
+	for _, sub := range newRoot(nil).Commands {
+		for _, match := range pointer.FindAllStringSubmatch(strings.Join(helpOf(t, sub.Name), "\n"), -1) {
+			code, _, stderr := inProcess("help", match[1])
+			require.Zero(t, code, stderr)
+		}
+	}
+}
+
+func TestAHelpTopicIsNotACommand(t *testing.T) {
+	code, stdout, stderr := inProcess("signals", "--", "job")
+	require.Equal(t, exit.Usage, code)
+	require.Empty(t, stdout)
+	require.Contains(t, stderr, `there is no command "signals"`)
+
+	_, _, stderr = inProcess("signal")
+	require.NotContains(t, stderr, "did you mean")
+	code, _, stderr = inProcess("help", "signal")
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, stderr, `did you mean "signals"?`)
+
+	for _, shell := range completion.Shells {
+		code, script, stderr := inProcess("completion", shell)
+		require.Zero(t, code, stderr)
+		require.NotRegexp(t, "connecting|signals|nesting", script)
+	}
+}
+
+// The fields are promised, and only the help documents them.
+func TestHelpNamesEveryJSONField(t *testing.T) {
+	for command, fields := range map[string][]string{
+		"status": jsonFields(reflect.TypeFor[statusReport]()),
+		"list":   append(jsonFields(reflect.TypeFor[lockReport]()), "held_permits"),
+		"check":  jsonFields(reflect.TypeFor[featuresReport]()),
+	} {
+		_, section, _ := strings.Cut(strings.Join(helpOf(t, command), "\n"), "\nJSON:\n")
+		for _, field := range fields {
+			require.Regexp(t, `\b`+field+`\b`, section, command)
+		}
+	}
+}
+
+// jsonFields returns the names in the JSON of a type, at any depth.
+func jsonFields(typ reflect.Type) (names []string) {
+	if typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice {
+		return jsonFields(typ.Elem())
+	}
+	if typ.Kind() != reflect.Struct {
+		return nil
+	}
+	for field := range typ.Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" && name != "-" {
+			names = append(names, name)
+		}
+		names = append(names, jsonFields(field.Type)...)
+	}
+	return names
 }
 
 func TestHelpAndVersion(t *testing.T) {

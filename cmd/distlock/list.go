@@ -24,39 +24,14 @@ import (
 
 func newList() *cli.Command {
 	return &cli.Command{
-		Name:  "list",
-		Usage: "show distlock's held locks: all, or those with a prefix",
-		UsageText: `Example:
-  distlock list --node redis.example.com:6379 --prefix myapp:
-
-Usage:
-  distlock list --node URL --prefix PREFIX [options]
-  distlock list --node URL --all [options]`,
-		Description: `States:
-  held       one owner has the key on most of the servers
-  shared     readers have the key; see run --shared
-  completed  a job of run --once has succeeded, and its period is not over
-
-A key with permits has one line, with the owner of its lowest held permit.
-The locks of other libraries, such as redsync, are left out, because they look
-like any other data. distlock status shows such a lock if you know its key.
-The command scans all keys of the servers, so its time grows with their number.
-
-With --prefix, each key that expires and holds a UUID counts as a lock. With
---all, the UUID must also have the marks of distlock's tokens, so that sessions
-and similar data are left out. A lock with neither an owner's name nor a fencing
-token has too few marks: --all only counts those keys, on standard error.
---all needs a Redis user that may read all keys.
-
-Exit codes:
-  0   the list has all of distlock's own locks, even if it is empty, apart from
-      those that --all only counts
-  64  usage: a flag is missing or wrong
-  69  unavailable: too few servers answered, or they rejected the request`,
+		Name:        "list",
+		Usage:       "show the locks that are held",
+		UsageText:   listUsage,
+		Description: listDescription,
 		Flags: append(
 			connect.ServerFlags(),
-			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "the `PREFIX` of the keys: text, not a pattern"},
-			&cli.BoolFlag{Name: "all", Usage: "show the locks with any key, instead of --prefix"},
+			&cli.StringFlag{Name: "prefix", OnlyOnce: true, Usage: "list the keys with this `PREFIX` (text, not a pattern)"},
+			&cli.BoolFlag{Name: "all", Usage: "list all locks, whatever their prefix"},
 			&cli.BoolFlag{Name: "json", Usage: "write a JSON array, with durations in milliseconds"},
 		),
 		Action: list,

@@ -1,15 +1,15 @@
-// Command distlock runs a command while it holds a lock on Redis, shows the state of
+// Command distlock runs a program while it holds a lock on Redis, shows the state of
 // a lock, and demonstrates and tests the library.
 //
 //	distlock run --node redis://10.0.0.1 --key nightly-report -- ./report --full
 //
 // runs ./report on one machine at a time, however many machines start it. One --node
 // is a lock on one Redis server; several are a quorum of independent servers. If the
-// lease is lost, the command is terminated. `distlock run --help` lists the exit codes.
+// lease is lost, the program is terminated. `distlock --help` leads to the full reference.
 //
 // Go programs can use the library, which can do all that this command does.
 //
-// Limits: a command may still run when the next holder starts if it or distlock is paused
+// Limits: a program may still run when the next holder starts if it or distlock is paused
 // for longer than the lease, if the key is deleted, or if --grace is set to more than a third of
 // --ttl. A resource that must not be written then has to check DISTLOCK_FENCING_TOKEN.
 package main
@@ -50,6 +50,9 @@ func execute(args []string, stdout, stderr io.Writer) int {
 		args = append(append(args[:1:1], args[2:]...), "--help")
 	}
 	root := newRoot(command)
+	if slices.Contains(args, "--help") { // Otherwise "distlock signals -- job" would exit with 0, as if the job had run.
+		root.Commands = append(root.Commands, helpTopics()...)
+	}
 	root.Writer, root.ErrWriter = stdout, stderr
 	err := cmp.Or(unknownCommand(root, args), hostAfterH(root, args))
 	if err == nil {
@@ -90,7 +93,14 @@ const rootUsage = `Example: run a backup, unless another machine is running it.
 Usage:
   distlock run --node URL --key KEY [options] -- PROGRAM [ARG ...]
   distlock COMMAND [options]
-  distlock COMMAND --help`
+  distlock COMMAND --help
+  distlock help TOPIC`
+
+const rootDescription = `Help topics:
+  connecting            addresses, passwords, TLS and the format of values
+  signals               what distlock run does on signals and Ctrl-C
+  nesting               a distlock run inside another one
+  guard-prefix          which runs share a failover guard`
 
 func init() { help.Install() }
 
@@ -107,8 +117,9 @@ func newRoot(command []string) *cli.Command {
 	}
 	return &cli.Command{
 		Name:            "distlock",
-		Usage:           "run a command on one machine at a time, using a lock in Redis",
+		Usage:           "run a program on one machine at a time, using a lock in Redis",
 		UsageText:       rootUsage,
+		Description:     rootDescription,
 		Version:         version(),
 		Commands:        subcommands,
 		Action:          noCommand,

@@ -21,7 +21,7 @@ import (
 func newRelease() *cli.Command {
 	return &cli.Command{
 		Name:  "release",
-		Usage: "free a lock whose owner is known to be dead",
+		Usage: "free a lock whose holder is known to be dead",
 		UsageText: `Example:
   distlock release --node redis.example.com:6379 --key nightly-report \
       --token web-7/22a0bd00-d15c-4bd1-a50e-989b2375f64d
@@ -29,17 +29,20 @@ func newRelease() *cli.Command {
 Usage:
   distlock release --node URL --key KEY --token TOKEN [options]
 
-Stop the owner first. Otherwise it keeps working beside the next owner.`,
-		Description: `The key is deleted on each server where it has the token. If the key is the
-completion record of run --once, the job can then run again before the period
-ends. The token of a permit or of a reader ends only that lease.
+Stop the holder first, or it keeps working alongside the next holder.`,
+		Description: `release deletes the key on each server where the key has that token. If the key
+is a completion record of run --once, the job can then run again before its
+period ends. With the token of a permit or of a reader, only that lease ends.
 
 Exit codes:
-  0   the token does not hold the lock any more
+  0   the token no longer holds the lock
   64  usage: a flag is missing or wrong
   69  unavailable: too few servers answered, or they rejected the request
-  75  held: another token holds the lock; nothing was released`,
-		Flags:  append(connect.Flags(), &cli.StringFlag{Name: "token", Usage: "the owner's `TOKEN`, which distlock status shows"}),
+  75  held: another token holds the lock; nothing was released
+
+See also:
+  distlock help connecting  addresses, passwords and TLS`,
+		Flags:  append(connect.Flags(), &cli.StringFlag{Name: "token", Usage: "the holder's `TOKEN`, which distlock status shows"}),
 		Action: release,
 	}
 }

@@ -26,11 +26,11 @@ const usualGrace = 10 * time.Second
 var distlockCodes = []int{exit.Usage, exit.Unavailable, exit.Internal, exit.Held, exit.Lost}
 
 func newRun(command []string) *cli.Command {
-	const guardUsage = "take no lock for `TIME` after a failover, which may lose locks; " +
-		"give at least the longest --ttl. Use it with --min-replicas, and with a --wait above TIME (default: off)"
+	const guardUsage = "delay new locks for `TIME` after a failover; give at least the longest --ttl, " +
+		"and add --min-replicas and a --wait longer than TIME (default: off)"
 	return &cli.Command{
 		Name:        "run",
-		Usage:       "run a command while holding a lock",
+		Usage:       "run a program while holding a lock",
 		UsageText:   runUsage,
 		Description: runDescription,
 		Flags:       slices.Concat(connect.Flags(), connect.GuardFlags(guardUsage), runFlags(), probeFlags()),
@@ -67,18 +67,18 @@ func runFlags() []cli.Flag {
 		return flag
 	}
 	return []cli.Flag{
-		duration(common, "once", 0, "skip the command if it has succeeded within `PERIOD` on any machine; "+
-			"give the time between two runs, or half of it if a run may start late"),
+		duration(common, "once", 0, "skip the program if it has succeeded on any machine within `PERIOD`; "+
+			"see Scheduled jobs below"),
 		duration(common, "wait", 0, "wait up to `TIME` for the lock, or for a Redis that is down "+
-			"(default: no wait; for --once, see Scheduled jobs)"),
-		duration(common, "timeout", 0, "end the command once it has run for `TIME`"),
+			"(default: no wait, except with --once)"),
+		duration(common, "timeout", 0, "end the program once it has run for `TIME`"),
 		duration(common, "ttl", 30*time.Second, "free a dead machine's lock after `TIME`"),
-		duration(connect.Faults, "restart-guard", 0, "ignore a server for `TIME` after a restart, which may lose locks; "+
+		duration(connect.Faults, "restart-guard", 0, "take no lock on a server for `TIME` after its restart; "+
 			"give at least the longest --ttl (default: off)"),
 		connect.NoRecoveryFlag(connect.Faults),
-		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the command "+
-			"sooner if the lock is deleted (default: at most a third of --ttl)"),
-		duration(connect.Faults, "grace", 0, "give the command `TIME` between SIGTERM and SIGKILL "+
+		duration(connect.Faults, "renew-every", 0, "renew the lock every `TIME`, such as 250ms, to stop the program "+
+			"sooner if its key is deleted (default: at most a third of --ttl)"),
+		duration(connect.Faults, "grace", 0, "give the program a grace period of `TIME` between SIGTERM and SIGKILL "+
 			"(default: "+usualGrace.String()+", at most a third of --ttl)"),
 		&cli.IntFlag{
 			Category: sharing, Name: "permits", Value: 1, Config: cli.IntegerConfig{Base: 10},
@@ -86,22 +86,22 @@ func runFlags() []cli.Flag {
 		},
 		&cli.BoolFlag{
 			Category: sharing, Name: "shared",
-			Usage: "lock for reading: runs with --shared admit each other and exclude all others",
+			Usage: "take a read lock; any number of runs with --shared can hold it together, but no other run can",
 		},
-		&cli.BoolFlag{Category: results, Name: "quiet", Usage: "write nothing if the key is held or the job is done"},
+		&cli.BoolFlag{Category: results, Name: "quiet", Usage: "print nothing if the lock is held or the job is done"},
 		&cli.BoolFlag{
 			Category: results, Name: "verbose",
-			Usage: "say what the run waits for and why it is skipped, even without a terminal; repeat a wait each minute",
+			Usage: "say why the run waits or is skipped, even without a terminal; report a long wait every minute",
 		},
 		&cli.IntFlag{
 			Category: results, Name: "held-code", Value: exit.Held, DefaultText: "75",
-			Usage: "exit with `N` if the key is held; if the command itself fails with N, exit with 1",
+			Usage: "exit with `N` if the lock is held; if you give this flag and the program itself fails with N, exit with 1",
 		},
 		connect.NoFencingFlag(results),
-		&cli.StringFlag{Category: results, Name: "owner", Usage: "the `NAME` that others see", DefaultText: "the host's name"},
+		&cli.StringFlag{Category: results, Name: "owner", Usage: "the holder's `NAME` that others see", DefaultText: "the host's name"},
 		&cli.BoolFlag{
 			Category: results, Name: "keep",
-			Usage: "keep the lock for one more --ttl if the command succeeds; for a scheduled job, prefer --once",
+			Usage: "keep the lock for one more --ttl if the program succeeds; for a scheduled job, prefer --once",
 		},
 	}
 }

@@ -20,11 +20,11 @@ func probeFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{
 			Category: group, Name: "listen",
-			Usage: "answer /readyz, /livez and /metrics at `ADDRESS`, also while waiting for the lock; give a port, as in :8081",
+			Usage: "serve /readyz, /livez and /metrics at `ADDRESS` (such as :8081), even while waiting for the lock",
 		},
 		&cli.StringFlag{
 			Category: group, Name: "liveness-url",
-			Usage: "while the command has the lock, let /livez ask the command's own probe at `URL`",
+			Usage: "let /livez ask the program's own probe at `URL` while the program has the lock",
 		},
 	}
 }

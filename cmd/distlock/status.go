@@ -28,52 +28,12 @@ import (
 
 func newStatus() *cli.Command {
 	return &cli.Command{
-		Name:  "status",
-		Usage: "show who holds a key, and what each server answers",
-		UsageText: `Example:
-  distlock status --node redis.example.com:6379 --key nightly-report
-
-Usage:
-  distlock status --node URL --key KEY [options]`,
-		Description: `States:
-  held     one owner or some readers have the key on a majority of the servers,
-           or a job of run --once has succeeded and its period is not over
-  free     a majority of the servers does not have the key
-  split    some servers have the key, but no owner has a majority
-  unknown  too few servers answered
-
-With run --permits, the state is that of permit 0, and a table has the others.
-To let a completed job run again sooner, give its token to distlock release.
-"last success" disappears after 1h45m, but that run still counts for its period.
-"held for" is the age of the lease, by its fencing token and the server's time.
-It is left out for readers, completed jobs and leases without a fencing token.
-But if a run with --no-fencing follows one with a fencing token, status shows
-that earlier token and its age for some minutes.
-
-"disagreement" says that the servers have the keys of different holders, or of
-one without a majority. The column HOLDER then says whose key each server has.
-Repeat the command: a key that is left over expires, but that of a second holder
-is renewed. A server's state is "completed" if it has the record of a success.
-
-"no new locks" says that a master is within its failover guard, has too few
-replicas, or has other data in a key that the lock needs. "warning" says that
-it has too many replicas for the guard. Give the --min-replicas and
---failover-guard of your locks: without them, status cannot always tell whether
-a guard is still in use, and writes a "note" instead.
-"just started" says that a server without the key has run for less than 30s.
-"just promoted" says that it has become the master within that time. The
-restart or failover may have lost the key, so its holder may still be at work.
-"pause" says that the recovery delays new locks for that reason. A process that
-has seen the holder of a lost key also waits, for about a TTL, and logs why.
-status only reads, so it starts no guard, and does not notice a server that is
-full or read-only. distlock check does, because it takes a trial lock.
-
-Exit codes:
-  0   the state is known
-  64  usage: a flag is missing or wrong
-  69  unavailable: too few servers answered, or they rejected the request`,
+		Name:        "status",
+		Usage:       "show who holds a key, and what each server answers",
+		UsageText:   statusUsage,
+		Description: statusDescription,
 		Flags: slices.Concat(
-			connect.Flags(), connect.GuardFlags("the `TIME` of your locks' failover guard (default: as stored in Redis)"),
+			connect.Flags(), connect.GuardFlags("the `TIME` of the failover guard that your locks use (default: as stored in Redis)"),
 			[]cli.Flag{&cli.BoolFlag{Name: "json", Usage: "write JSON, with durations in milliseconds"}},
 		),
 		Action: status,

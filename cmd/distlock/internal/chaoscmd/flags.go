@@ -16,14 +16,14 @@ func Flags() []cli.Flag {
 
 func commonFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "node", Usage: "test your server at `URL`; repeat it for a quorum"},
-		&cli.BoolFlag{Name: "processes", Usage: "start redis-server and client processes"},
-		&cli.DurationFlag{Name: "ttl", Usage: "your Config.TTL, a `TIME`", DefaultText: "800ms"},
-		&cli.DurationFlag{Name: "restart-guard", Usage: "your Config.RestartGuard, a `TIME`", DefaultText: "off"},
-		&cli.DurationFlag{Name: "failover-guard", Usage: "your Config.FailoverGuard, a `TIME`", DefaultText: "off"},
-		&cli.IntFlag{Name: "min-replicas", Usage: "your Config.MinReplicas, `N`", DefaultText: "0"},
-		&cli.DurationFlag{Name: "node-timeout", Usage: "your Config.NodeTimeout, a `TIME`", DefaultText: "not set"},
-		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "your Config.KeyPrefix, `PREFIX`"},
+		&cli.StringSliceFlag{Name: "node", Usage: "test your server at `URL`; repeat the flag for a quorum"},
+		&cli.BoolFlag{Name: "processes", Usage: "use real redis-server and client processes"},
+		&cli.DurationFlag{Name: "ttl", Usage: "test with `TIME` as Config.TTL", DefaultText: "800ms"},
+		&cli.DurationFlag{Name: "restart-guard", Usage: "test with `TIME` as Config.RestartGuard", DefaultText: "off"},
+		&cli.DurationFlag{Name: "failover-guard", Usage: "test with `TIME` as Config.FailoverGuard", DefaultText: "off"},
+		&cli.IntFlag{Name: "min-replicas", Usage: "test with `N` as Config.MinReplicas", DefaultText: "0"},
+		&cli.DurationFlag{Name: "node-timeout", Usage: "test with `TIME` as Config.NodeTimeout", DefaultText: "not set"},
+		&cli.StringFlag{Name: "prefix", Aliases: []string{"key-prefix"}, Usage: "test with `PREFIX` as Config.KeyPrefix"},
 		&cli.StringFlag{
 			Name: "report", Value: "distlock-chaos.html", DefaultText: "distlock-chaos.html",
 			Usage: "write the report to `FILE`, and as JSON beside it; \"\" writes none",
@@ -64,7 +64,7 @@ func faultFlags() []cli.Flag {
 			Category: group, Name: "duration", Usage: "inject random faults for `TIME`; also ends a simulation",
 			DefaultText: "25s, or 20 TTLs if that is longer",
 		},
-		&cli.IntFlag{Category: group, Name: "nodes", Usage: "start `N` servers", DefaultText: "1, 4 and 5 side by side"},
+		&cli.IntFlag{Category: group, Name: "nodes", Usage: "test only on `N` servers", DefaultText: "1, 4 and 5 side by side"},
 		&cli.IntFlag{Category: group, Name: "clients", Usage: "run `N` clients", DefaultText: "6"},
 	}
 }

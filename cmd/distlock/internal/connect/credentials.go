@@ -27,10 +27,10 @@ func CredentialFlags() []cli.Flag {
 		return &cli.StringFlag{Category: Connection, Name: name, Usage: usage, TakesFile: true}
 	}
 	return []cli.Flag{
-		file("password-file", "`FILE` with the password for URLs without one [$"+PasswordEnv+" has the password itself]"),
-		file("cacert", "trust the CA certificates in the PEM `FILE` instead of those of this machine"),
-		file("cert", "PEM `FILE` with a client certificate, and with its private key unless --cert-key has it"),
-		file("cert-key", "PEM `FILE` with the private key of --cert"),
+		file("password-file", "read the password from `FILE`, for URLs that have none; or set $"+PasswordEnv+" to the password"),
+		file("cacert", "trust the CA certificates in the PEM `FILE` instead of the system's"),
+		file("cert", "use the client certificate in the PEM `FILE`; the file may also have the private key"),
+		file("cert-key", "read the private key of --cert from the PEM `FILE`"),
 	}
 }
 

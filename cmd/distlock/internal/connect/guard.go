@@ -20,8 +20,8 @@ func GuardFlags(usage string) []cli.Flag {
 		&cli.DurationFlag{Category: Faults, Name: "failover-guard", Usage: usage},
 		&cli.StringFlag{
 			Category: Faults, Name: "guard-prefix", OnlyOnce: true, DefaultText: "--key up to its first colon",
-			Usage: "share the failover guard with the runs and Go programs that have this `PREFIX` (KeyPrefix); " +
-				"all of them wait for the longest guard among them",
+			Usage: "share the failover guard with the runs and Go programs that have this `PREFIX`; " +
+				"see distlock help guard-prefix",
 		},
 	}
 }

@@ -17,8 +17,8 @@ const NoRecoveryEnv = "DISTLOCK_NO_RECOVERY"
 func NoRecoveryFlag(category string) cli.Flag {
 	return &cli.BoolFlag{
 		Category: category, Name: "no-recovery", Sources: cli.NewValueSourceChain(envSource(NoRecoveryEnv)),
-		Usage: "lock without the recovery from a restart or a failover of Redis: a new master does not pause, " +
-			"and no lost lock is restored [$" + NoRecoveryEnv + "]",
+		Usage: "turn lock recovery off; after a restart or a failover, new locks are not delayed " +
+			"and lost keys are not re-created [$" + NoRecoveryEnv + "]",
 	}
 }
 

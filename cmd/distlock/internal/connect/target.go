@@ -28,27 +28,28 @@ func ServerFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		&cli.StringSliceFlag{
 			Name: "node",
-			Usage: "the `URL` of a Redis: host:port, redis://, rediss:// or unix://; " +
-				"repeat it for a quorum [$" + NodesEnv + "]",
+			Usage: "the `URL` of a Redis (host:port works too); " +
+				"repeat the flag for a quorum [$" + NodesEnv + "]",
 		},
 		&cli.StringFlag{
 			Category: Connection, Name: "sentinel",
-			Usage: "the `URL` of a Sentinel, with ?master_name=NAME; more Sentinels as &addr=host:port, " +
-				"the master's password as &password=... [$" + sentinels.env + "]",
+			Usage: "the `URL` of a Sentinel, with ?master_name=NAME; " +
+				"add more Sentinels with &addr=host:port [$" + sentinels.env + "]",
 		},
 		&cli.StringFlag{
 			Category: Connection, Name: "cluster",
-			Usage: "the `URL` of a server of a Redis Cluster; more servers as ?addr=host:port&addr=... [$" + cluster.env + "]",
+			Usage: "the `URL` of a server of a Redis Cluster; add more servers with ?addr=host:port&addr=... [$" + cluster.env + "]",
 		},
 	}, CredentialFlags(), []cli.Flag{
 		&cli.DurationFlag{
-			Category: Connection, Name: "node-timeout", Usage: "expect answers within `TIME`, and give up after at most four times that",
+			Category: Connection, Name: "node-timeout",
+			Usage:       "expect a server to answer within `TIME`; a call gives up after at most four times that",
 			DefaultText: "the URL's read_timeout, at most half of the TTL",
 		},
 		&cli.IntFlag{
 			Category: Faults, Name: "min-replicas", DefaultText: "0",
-			Usage: "a lock counts only when `N` replicas have it; " +
-				"to rule out two owners in a failover, set N to the number of replicas, or add a failover guard",
+			Usage: "count a lock only once `N` replicas have it; " +
+				"to rule out two holders after a failover, set N to the number of replicas, or add a failover guard",
 		},
 	})
 }
@@ -56,7 +57,7 @@ func ServerFlags() []cli.Flag {
 // Flags returns [ServerFlags] and --key.
 func Flags() []cli.Flag {
 	return append(ServerFlags(), &cli.StringFlag{
-		Name: "key", OnlyOnce: true, Usage: "the lock's `KEY` in Redis, with a Go program's KeyPrefix",
+		Name: "key", OnlyOnce: true, Usage: "the lock's full `KEY` in Redis, including any KeyPrefix",
 	})
 }
 
