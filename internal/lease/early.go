@@ -9,6 +9,40 @@ import (
 
 // This file adds early renewals to the schedule of timer.go. They come before the lease needs one, so that its holder
 // learns sooner that the nodes have lost the key. Only one renewal is in flight at a time, early or not.
+//
+// If an early renewal is still waiting when the usual one is due, it gives up, and that counts as
+// no failure. Early renewals also go on between the retries of a failed renewal, whose backoff
+// begins only when the usual renewal is due.
+//
+// They have these costs besides their writes:
+//
+//   - If Redis cannot run that many, they keep it busy. Other calls go first, but still become
+//     slower. Behind a proxy, such a lasting load can even cost leases.
+//   - While Redis does not answer, they cause one or two failures a second in the client, which a
+//     circuit breaker counts. Error replies such as LOADING come at the full rate.
+//   - The key always has nearly its whole TTL left. So with the defaults, a dead holder blocks
+//     others for 30 s, instead of 20 to 30 s.
+//   - Trace.Extended, Trace.Vote and the hooks of go-redis see each one that did not have to give
+//     way. A tracing hook such as redisotel records a span for each, in the trace of the call that
+//     took the lock. Some early renewals fail in even the shortest interruption, so sloglock and
+//     otellock ignore those failures.
+//
+// In return, work whose key was lost in an outage is told to stop within two seconds after Redis
+// answers again. If Redis has kept its data, early renewals cancel no work, unless they open a
+// circuit breaker. The news of a lost key comes later in these cases:
+//
+//   - The master of a Cluster hangs and is replaced. That takes a few seconds more, and less with a
+//     short ReadTimeout.
+//   - A failover has moved a nearby master more than 130 ms away. That adds half a round trip for
+//     each lease.
+//   - With MinReplicas, a renewal is waiting for a replica that hangs. That adds up to about five
+//     seconds.
+//   - Redis is overloaded, or with NoPipelining the program's calls always wait for a connection.
+//     Early renewals give way then, so it may take until the usual renewal.
+//   - The Locker has NoPipelining. That adds half a round trip for each lease, including that to a
+//     replica, and up to four seconds after a long network outage.
+//   - On a quorum, the key is lost on some nodes, and a node that hangs has the deciding vote. The
+//     news comes when that node answers, or when the lease ends.
 
 // MinInterval is the shortest interval that a caller may ask for. A shorter one is most likely a number without a unit.
 const MinInterval = 10 * time.Millisecond

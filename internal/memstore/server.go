@@ -1,4 +1,7 @@
 // Package memstore is the backend.Store of package memory. Tests use it to put a Store of their own in between.
+//
+// It has its own logic instead of running the scripts, because package memory would otherwise
+// compile an interpreter for Lua.
 package memstore
 
 import (

@@ -19,6 +19,26 @@ import (
 
 // A failoverGuard keeps a new master from granting locks until the leases that it may have lost are over. The
 // server decides by a marker that all processes share, so this process keeps no state: see lib/failover.lua.
+//
+// design/failover.md has the rule and its proof. These are the finer points:
+//
+//   - A process with a longer guard stores that guard only if it asks before the stored one is
+//     over. Later it waits alone, or one process could stop the locks of all others at any time. A
+//     guard that is over does not pass to the next master's marker, or it could never be lowered.
+//   - The trial lock of Check protects no lease, so it never stores its own guard. It keeps a
+//     stored guard that is not over, and otherwise writes 0. The first process that finds a 0
+//     stores its guard, however late it comes.
+//   - Replicas with equal addresses count twice, because replicas behind NAT may share one.
+//   - If INFO counts replicas but lists none, a service may hide the lines, or a master without
+//     replicas may be migrating a slot. Warnings and Check believe such a count, but the guard does
+//     not: see startGuard.
+//   - If MinReplicas makes no majority of the connected servers, the vote on a grant or an
+//     extension has a Warning. No lock is refused, because a service may add a replica for a while
+//     during maintenance.
+//   - Only an attempt starts the guard, so waiters must keep asking. After a failure, or if
+//     replicas are missing, a waiter without a limit on its retries asks again within 0.9 s, unless
+//     the program has set a delay. During the guard it asks at the end, and about every 1.7 s in
+//     case the master changes again. It does not subscribe meanwhile.
 type failoverGuard struct {
 	length   time.Duration // 0 for none
 	replicas int           // that make a majority with the master

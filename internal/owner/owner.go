@@ -26,6 +26,9 @@ func IsPlain(name string) bool {
 
 // The second group of a token's UUID says whether its holder notifies waiters of its release. Nothing else
 // tells a token from the plain UUID of another library. The marks are hints, on which no exclusion depends.
+//
+// The fencing counter could not tell that instead, because it outlives its holder, and NoFencing
+// has none.
 const (
 	notifyMark = "-d15c-"
 	silentMark = "-d15b-"

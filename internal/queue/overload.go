@@ -14,6 +14,9 @@ import (
 // on a quorum those attempts split the vote. And the oldest caller goes first, although its time ends during
 // the attempt or the work. So in overload, followers leave with the head's result, and the head is the oldest
 // caller that has time left.
+//
+// Overload begins once three waits have run out in quick succession. A caller has time left if it
+// has half of such a wait, or 500 ms if that is less.
 type overload struct {
 	expired int           // waits that have run out, each within overloadMemory of the one before
 	until   clock.Instant // the overload is forgotten then

@@ -52,6 +52,9 @@ const (
 //
 // The spreader works in batches, one at a time, which limits the load on all nodes. It keeps trying
 // until the node has the key, the lease ends or is denied, or the Store is closed.
+//
+// Its requests rank as early renewals, so they do not delay calls and renewals on a busy server.
+// Detach does not stop it.
 type spreader struct {
 	store *Store
 	index int // of the node

@@ -69,5 +69,5 @@
 // The recovery fails open. A server that does not answer INFO in a script is [Unsupported],
 // and only the sighting works there.
 //
-// design/recovery.md has the costs, the traps and the rejected designs.
+// design/recovery.md has the costs, the rejected designs, and all known limits.
 package recovery

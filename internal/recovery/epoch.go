@@ -61,6 +61,11 @@ type Report struct {
 
 // A Source is the data that a server loaded at its start. It tells how likely the server is to have
 // lost a lease.
+//
+// INFO persistence shows an append-only file by an aof_base_size above 0 without a rewrite since
+// the start, and a snapshot by rdb_last_load_keys_loaded. aof_enabled alone would trust a node that
+// has lost its disk, and aof_current_size also grows after an empty start. A node that has lost its
+// file and then restarts once more has loaded the new file, and so counts as one that has data.
 type Source uint8
 
 // The sources.

@@ -27,6 +27,19 @@ import (
 // lock may have been released unseen, and its counter may have expired since.
 //
 // A Sighting is immutable: its methods return a new one. nil stands for no holder.
+//
+// Reading the counter costs a waiter two or three commands for each attempt, and no request. Its
+// expiry is needed for a snapshot that has the grant but lacks the renewals. These are the limits:
+//
+//   - The holder and the waiter must both use fencing. Permits and readers are not covered.
+//   - If the holder has died too, or has released the lock at about the time of the loss, the
+//     waiter is delayed by about a TTL.
+//   - Deleting the counter together with the key looks like a loss. So does a node of a quorum that
+//     has never had the lock.
+//   - A holder that runs commit 43241fbc moves the counter's expiry only once its lease is 30 s
+//     old. Until then, a snapshot does not look like a loss.
+//   - A slot that moves to a master whose clock is behind looks like a loss if the lock is released
+//     before the waiter's next attempt.
 type Sighting struct {
 	Token string // of the holder, whose grant has raised the counter
 

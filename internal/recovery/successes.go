@@ -19,6 +19,11 @@ const maxSuccesses = 10_000
 // since the record was last seen, and has no trace of that success either: see [Success.IsLost].
 //
 // The zero value is empty. Its methods are safe for concurrent use.
+//
+// The fencing counter cannot serve as evidence here, as it does for a [Sighting]. A record outlasts
+// its counter, and keeping each counter for a whole period would double the memory of such keys.
+// The price is that a flush counts as a deletion, and that a deleted record comes back once if the
+// server restarts empty before the next call.
 type Successes struct {
 	mu    sync.Mutex
 	byKey map[string]Success

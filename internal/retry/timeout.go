@@ -5,6 +5,24 @@ import "time"
 // This file has the time limits that several packages share, or that depend on each other. All of them derive from
 // three promises: Config.NodeTimeout, the wait of half a TTL without it, and the two seconds of Locker.Close. The tests of this file
 // state what must hold between them.
+//
+// Without a NodeTimeout, a request waits this long for a majority of the nodes:
+//
+//   - An attempt, Resume, Inspect, IsLocked and each step of List wait for the client's
+//     ReadTimeout, but at most for half of the TTL, and only while the context lives.
+//   - Extend and Complete wait as long, but at most for half of the rest of the lease. So does an
+//     automatic renewal, even with a NodeTimeout.
+//   - Release waits as an attempt does. Once its context is cancelled, it waits as a hand-over
+//     does.
+//   - A hand-over, and a node beyond the majority, get as long as with a NodeTimeout of 200 ms.
+//
+// With a TTL below 350 ms, a request may wait for up to 175 ms. The attempts that MaxRetries counts
+// share their time: see [Limit]. An attempt that fails at once, as on a refused connection, uses up
+// a retry but none of that time.
+//
+// Replicas get NodeTimeout, or else half of the majority timeout that the call has left, and at
+// most two seconds. For an automatic renewal they get at least a third of the TTL, from one to
+// three seconds. A pipeline waits for them for at most half of the client's ReadTimeout.
 
 // TimeoutsOnHungNode is how many node timeouts a request without a majority timeout may wait for a hung node, as
 // Config.NodeTimeout promises.

@@ -150,6 +150,9 @@ func (a *Aside) closeIf(isDue func() bool) {
 
 // noteResult records the result of Run, and reports whether a Cluster may have the key at another address. Each reload of
 // its slots may be a failure for the Limiter of a node, so an outage gets few.
+//
+// The slots are reloaded each time the length of the outage has doubled. So a master without
+// replicas that returns at another address may be noticed late.
 func (a *Aside) noteResult(err error) (mustReloadSlots bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -23,6 +23,21 @@ import (
 //
 // The first flight of a new Locker leaves before any of that is known. But the hooks run before go-redis writes the commands,
 // so command.Args can still withhold a request that does not belong there. No script runs with another caller's keys.
+//
+// A withheld request returns to the queue, so nothing has to be undone. Whether a value is harmless
+// depends on what the hooks have done so far:
+//
+//   - If they have renamed no key, a value is harmless once a flight with it was answered, and all
+//     values are after eight. A new value leads its own flight.
+//   - If they rename keys, no value is harmless. Any number of sessions can belong to one tenant,
+//     and the next session to another. Pipelines go on as usual while the hooks read the same
+//     values for all callers.
+//   - If they rename keys and have read different values, keys vary. The Locker then works as with
+//     NoPipelining.
+//
+// Through the Store, the same comparison decides whether callers share a queue of waiters, a
+// runoff, a hand-over or a re-entry. So behind a hook that logs a request id, the first burst of a
+// Locker takes a few more round trips, and its first eight waiters for a key ask for themselves.
 
 const (
 	// After so many harmless values under one context key, all its values count as harmless. Otherwise a hook that logs a
@@ -191,6 +206,9 @@ func (c *Client) RenamesKeys() bool { return c.IsSharded() && c.hooks.known.Load
 
 // WithValuesOf returns kept with those values of ctx that the client's hooks have read so far. After a request with ctx,
 // the result names keys as ctx does, but neither reads ctx again nor keeps it in memory.
+//
+// A handle must not keep the context of its call, because a web framework may reuse that context,
+// and a large one would stay in memory.
 func (c *Client) WithValuesOf(kept, ctx context.Context) context.Context {
 	if known := c.hooks.known.Load(); known != nil {
 		for _, in := range known.inputs {

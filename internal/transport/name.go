@@ -90,6 +90,9 @@ const UnknownMaster = "master behind Sentinel"
 
 // TrackMaster adds a hook to the client, because go-redis keeps both the name and the address of the master private.
 // The hook reads the address of each new connection, and sees no commands.
+//
+// The MasterName is in a closure, which reflection cannot read. A dial of the library's own would
+// add load in an outage, and would come too late for the first error.
 func (t *topology) TrackMaster(name string) {
 	client, is := t.inner.(*redis.Client)
 	if !is || !t.usesSentinels {

@@ -26,6 +26,8 @@ func (l *lane) isFullFor(r *Request) bool {
 
 // hasBatch reports whether a release should pass the calls that began during its work: patient attempts would keep it
 // waiting for long. Otherwise it keeps its turn, or a wave of releases would make attempts miss their deadlines.
+//
+// A batch is two seconds' worth of attempts, each of which can wait for more than five seconds.
 func (l *lane) hasBatch() bool {
 	const long = 2 * time.Second // as long as Close waits for a release
 	return time.Duration(l.batch)*l.window.PerRequest > long
@@ -86,6 +88,9 @@ func (l *lane) queuedRenewals() int { return l.renewalsEndingBy(never) }
 // For example, attempts have a deadline of 1 s, and a round trip takes 100 ms. Cohorts then begin every 134 ms. While the
 // queue can be served within 875 ms, an attempt is demoted at an age of 900 ms. With a longer queue, it is demoted 700 ms
 // after its cohort has begun. Nothing is stored in r, so it gets its turn back if the queue shrinks or the server speeds up.
+//
+// The time of an attempt ends at the deadline of its context, or after half of its TTL. A cohort
+// has the attempts of an eighth to a quarter of that time.
 func (l *lane) isDemoted(r *Request, now instant) bool {
 	// About an eighth of the attempt's time. A power of two is the same for attempts whose times differ a little.
 	cohort := time.Duration(1) << bits.Len64(uint64(r.usefulFor/8))

@@ -12,6 +12,10 @@ import (
 // sendReleases lets the requests that end a lease leave although neither flights nor probes are answered. A server
 // that stalls runs them when it goes on, even if this process has exited by then. It completes no login meanwhile, so
 // only idle connections are of use. It returns the new flights.
+//
+// In a network outage these requests only cost connections, so they fill at most a quarter of the
+// main pool. Once Close has waited for the calls, they may exceed the window. In its last 0.2 s
+// they may take all of the main pool but one connection.
 func (l *lane) sendReleases(now instant) (sent []*flight) {
 	flights, isPipeline := l.flightsWithoutLogin()
 	size := 1

@@ -1,5 +1,3 @@
-// Package check judges a history: whether the library kept its invariants, whether a program's work
-// was protected by its leases, and how much the history covers. All results depend on the records alone.
 package check
 
 import (

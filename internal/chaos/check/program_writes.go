@@ -16,6 +16,21 @@ import (
 )
 
 // This file judges the writes of chaos.Recorder.Write.
+//
+// The library renews the lease of a worker that waits in Write, so a delay alone would never make a
+// write stale. The nemesis therefore pauses the worker's client for one TTL. It finds that client
+// by the tokens on the connections of Cluster.Dial, and cuts off all nodes if there is none. It
+// lets the write go when a later holder has written, or after three TTLs plus the time that the
+// work needs to reach that write. The trials take the writes of a lease in turn, beginning with the
+// last, because each has a check of its own.
+//
+// A write is stale if a later holder's write with the same number in its lease had returned nil
+// before it began. Comparing it with any write would fail a transfer whose two rows have a fence
+// each.
+//
+// A pause within one process only holds back requests. Stopping the work at Section instead would
+// make a correct worker overlap its successor. Nor could it tell work that ignores its context from
+// a short step that cannot be interrupted.
 
 // A Grant is the lease of a write. Its zero value means that the lease is shared or unknown.
 type Grant struct {
@@ -119,6 +134,9 @@ type Delay struct {
 //
 // A busy machine can delay a write in the same way, and no context stops that. But a step that is slow as a rule contains
 // the work itself, which has to stop.
+//
+// So a write that stalls in the database while its context is cancelled is excused only if such
+// writes take less than a quarter of a TTL on average.
 func (v *verifier) excuseDelays(delays []Delay) {
 	for _, d := range delays {
 		step := v.writes.durationOf(d.StalledStep)

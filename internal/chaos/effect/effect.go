@@ -1,6 +1,11 @@
 // Package effect keeps track of which fault is in effect on a node or a client. A fault can end
 // before it is healed: another one replaces it, it has used up its count, or the whole cluster is
 // healed. The history has to show that end, and the late healing must not end a newer fault.
+//
+// A fault that would do nothing is recorded as failed, and is not counted. If it has failed
+// halfway, its record has the nodes that it has changed, because it may excuse harm there. One
+// effect outlasts its record: a connection that has lost data in a partition stays silent, because
+// a stream cannot continue after a gap.
 package effect
 
 import (

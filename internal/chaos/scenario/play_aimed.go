@@ -24,6 +24,24 @@ const (
 )
 
 // aimedFaults plays many trials, which the seed draws. Each has keys of its own.
+//
+// A default run plays about 600 trials, with TTLs and retry delays of their own and no restart
+// guard. Three nodes stand in for the five of that run, which allows more trials. For each trial,
+// the seed draws:
+//
+//   - a call, its kind of lease and its TTL, and the leases that it waits for
+//   - extensions, renewals, Resume, nested calls, and the way in which the lease ends
+//   - for each step, a fault for some nodes and perhaps one key. A request or a reply is lost or
+//     late, a node answers with an error, a copy arrives after the release, or the key is deleted
+//     or taken.
+//   - whether a request that has failed is repeated after the fault
+//
+// Some steps get no fault, and about a fifth of the faults meet no request, so they excuse nothing.
+// If no fault has hit a request, the scenario has derailed. So it has if too few trials pass,
+// although a busy machine gets 15 more seconds for them.
+//
+// In a fifth of the trials, callers of two Lockers take turns on one key instead. A third of those
+// trials have no fault and no polling, so notifications alone must bring each caller in.
 func aimedFaults(s *stage) {
 	s.describe("requests are lost, delayed or repeated, or their keys are deleted")
 	if s.setup.StartFewer != nil {

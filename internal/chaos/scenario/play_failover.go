@@ -24,6 +24,15 @@ var onlyOldMaster, onlyNewMaster = span{oldMaster, oldMaster + 1}, span{newMaste
 
 // failover promotes a replica while the old master still answers, as a planned failover or a partition does.
 // A crash of the master loses the same writes: those that it has answered and not replicated.
+//
+// The master has as many replicas as MinReplicas, from one to eight. Without that setting, the
+// scenario tries its own remedy with one replica and with two. The remedies are played side by
+// side, because each may wait for a pause. Each write that the promoted replica lacks must fail,
+// also when it is repeated.
+//
+// The TTL is at least a minute, and there is no restart guard. The replication is Redis's own only
+// if the nodes are processes, and no Sentinel takes part. A run that is given two or more nodes
+// leaves the scenario out, unless it is named or MinReplicas is set.
 func failover(s *stage) {
 	s.describe("a replica takes over from its master")
 	switch {

@@ -13,6 +13,11 @@ import (
 
 // guardedFailover promotes a replica that lacks a lease, which the other replicas have confirmed. The old master
 // stays dead. A rival without the failover guard shows that the lease is lost, and one with it must wait.
+//
+// There are twice as many replicas as confirm. No lock may be granted early: on the first use, to a
+// reader, to a process with a shorter guard, or because the new master was asked while it had no
+// replica. The promotion takes no time here, so a real failover stops locks for longer than the
+// report says.
 func (s *stage) guardedFailover() {
 	guard := s.setup.FailoverGuard * (s.ttl / s.setup.Config.TTL) // as stretched as the TTL
 	s.cfg.RestartGuard, s.cfg.MinReplicas = 0, s.setup.MinReplicas

@@ -12,6 +12,10 @@ import (
 
 // failoverWithRecovery is failover for actors that have the recovery and no MinReplicas. The address of one holder comes to
 // lead to the new master, and that holder must keep its leases. Another stays with the old master, and overlaps with a rival.
+//
+// Both holders take their locks on the old master after the promotion. No lock may be granted
+// during the pause, and the first holder must restore a lock, a shared lease, and a term that it
+// has extended. The second must be told once it reaches the new master.
 func (s *stage) failoverWithRecovery() {
 	holder, absent := s.enter("holder", onlyOldMaster, 0), s.enter("absent holder", onlyOldMaster, 0)
 	rivals := []*actor{s.enter("rival", onlyOldMaster, 0), s.enter("newcomer", onlyNewMaster, 0)}

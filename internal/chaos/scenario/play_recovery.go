@@ -16,6 +16,12 @@ import (
 
 // restartWithRecovery is restartWithoutData for actors that have the recovery. One holder reaches its nodes, and must keep
 // its lock. Another is cut off. It is safe while only a minority restarts, and overlaps with a rival once all of its nodes do.
+//
+// The TTL is at least a minute, because a lease that ends within the pause shows nothing. On a
+// quorum, the nodes that two majorities have in common restart first, and neither lock may get a
+// second holder. Then all nodes of the holders restart. No lock may be granted during the pause.
+// The rival's grant makes the outcome needs-setting, and the holder that was cut off must be told
+// once it is back.
 func (s *stage) restartWithRecovery() {
 	if s.n > 1 {
 		s.describe("the holder's nodes restart empty")

@@ -23,6 +23,10 @@ const (
 
 // rollingRestart restarts one node after the other with its data, as an upgrade does. A holder must keep its lock,
 // and the calls for free locks that fail are counted.
+//
+// Up to nine nodes restart, 0.6 s apart, while two callers each begin a call every 50 ms. At most a
+// tenth of those calls may fail. The scenario is left out with a guard, for which an operator has
+// to wait between two restarts.
 func rollingRestart(s *stage) {
 	s.describe("the nodes restart one after another, with their data")
 	switch {

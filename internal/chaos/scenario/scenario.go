@@ -10,6 +10,19 @@
 //   - missed, if the schedule could not be kept, as when a lease expired too soon on a busy machine.
 //     The scenario is then played again.
 //   - with something that came too late. That is a violation only if it recurs on a calm machine.
+//
+// A scenario that has missed its moment four times has derailed, which makes the run inconclusive.
+// A scripted scenario shows one case, and leaves the others to aimed-faults. The simulation has no
+// scenarios.
+//
+// Scenarios begin once the pause of their new nodes is over. The polling for restarts is no part of
+// a schedule, and does not use up a fault that hits a number of requests or replies. A master that
+// was once promoted would pause for each new prefix, and so for each play. So on existing servers,
+// a play first writes the marker of that promotion with an old date.
+//
+// The actors use lock recovery, so the guards are tested only as remedies, unless the user has set
+// one. The scenario client-clock emulates a wrong clock by shifting the hint for the fencing token,
+// which is all that the wall clock decides.
 package scenario
 
 import (

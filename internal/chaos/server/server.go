@@ -1,6 +1,31 @@
 // Package server controls the Redis servers behind the proxies of a chaos.Cluster: miniredis in this
 // process, redis-server processes, and servers that exist already. It also makes the go-redis clients
 // with which workloads and scenarios reach them.
+//
+// # The fault Failover
+//
+// The node's server is killed, and starts again with the data of its last snapshot. Before the
+// proxy admits a client, an embedded server gets a master_replid2 and the uptime of its
+// predecessor. A real one becomes a replica of a port on which nothing listens, and is promoted.
+// The old master had no replica, so a Locker notices the change by LASTSAVE. Only the scenario
+// failover tests how a Locker tells two servers apart by their master_replid.
+//
+// The fault has the row older-data, but a restart guard is not expected to cover it. No random plan
+// has it, because four seconds without locks are five TTLs of a run.
+//
+// # Existing servers
+//
+// A run scans all keys, so it is cheapest in an empty database. Its keys begin with the user's
+// prefix, which may have 1,024 bytes, followed by "distlock-chaos:" and an ID. On a Cluster they
+// are all in one slot. Clock faults change the expiry of these keys, and not the server's clock.
+// Without the permissions for sorted sets, a run has no readers.
+//
+// If Sentinels fail over during a run, it is inconclusive. Its keys then stay, as they do after a
+// second Ctrl-C. They expire within three hours and a few TTLs, except for the hash of an active
+// wrongtype fault.
+//
+// The command line in a report has no password. Nor does it have a user name that stands alone,
+// because redis-cli reads the word in redis://word@host as a password.
 package server
 
 import (

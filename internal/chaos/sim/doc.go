@@ -7,7 +7,7 @@
 // small Redis in Go (internal/rig/twin, which a differential test compares with redis-server), or
 // miniredis, which is slower. Both run the library's Lua scripts. Each node has a clock with an
 // offset and a rate of its own. Clients are paused and killed, and their machine is suspended. They
-// run the same program as the clients of chaos.Run (internal/workload).
+// run the same program as the clients of chaos.Run (internal/chaos/workload).
 //
 //	config.go        the parameters of a run, drawn from a seed
 //	network.go       the event queue

@@ -20,6 +20,12 @@ import (
 // Once the detector has moved on to the successor, scripts fail on the old master with READONLY, and go-redis
 // drops its connections to that master. The address may also return, as after an aborted failover. The client then
 // follows it in the same way, or it would stay alone on the promoted copy.
+//
+// The Monitor opens about 14 connections in the first 20 s, and then two a minute, for all Lockers
+// of a client together. After the last replica has gone, that goes on until the master frees its
+// replication backlog, which by default takes an hour. A client that holds no lock tries only after
+// a call. A client follows the address back only to a master that it has left in this way, and only
+// before the new master has a replica.
 
 // maxDialTime ends a question to an address that does not answer. A later one may reach the successor.
 const maxDialTime = 5 * time.Second

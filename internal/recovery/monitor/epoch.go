@@ -148,6 +148,8 @@ func (m *Monitor) ConditionsForRestore(c EpochCheck, known *recovery.Epoch) stri
 //
 // They share one argument, so that an acquisition has at most ten words. To a longer command without a login, Redis does not
 // answer NOAUTH: it reports a protocol error and closes the connection (networking.c). The caller holds m.mu.
+//
+// Separate arguments would not save the server any instructions either.
 func (m *Monitor) formatConditions(s *server, c EpochCheck, conditions recovery.Conditions) string {
 	const unknownLastSave = "1"  // matches no server, but has the script read LASTSAVE for its report
 	text := make([]byte, 0, 128) // on the stack

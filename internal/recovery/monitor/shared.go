@@ -12,6 +12,17 @@ import (
 // This file lets the Lockers of one go-redis client share what they know of its servers. A program may
 // have a Locker for each tenant or each request. Together they then have one history, one watch and
 // one subscription for each server, which end when the last of them is closed.
+//
+// Each Locker keeps its own timer and its own restorations. The Lockers of a client may differ in
+// these ways:
+//
+//   - In the TTL. A pause that a short TTL has cut short goes on when a longer one asks.
+//   - In the prefix. Each Locker uses the marker that another has read, and writes its own in the
+//     background for the other processes of its prefix.
+//   - In the permissions of their keys. Each Locker gets a try if the marker is rejected, and the
+//     polls take the keys of all Lockers by chance.
+//   - In the names that a hook gives their keys on a Cluster or a Ring. Such Lockers share nothing,
+//     because a key does not tell its server.
 
 // shared is the state that the Monitors of one client have in common.
 type shared struct {

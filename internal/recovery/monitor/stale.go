@@ -122,6 +122,9 @@ func (m *Monitor) disableDetection(s *server, rejection string, warns bool) {
 // tell a dead replica from a partition. Their hellos would take seconds to arrive, but CLIENT LIST
 // shows at once whether they still reach the master. If the master is doubted for another reason,
 // CheckClientList sends nothing.
+//
+// Without the permission for CLIENT LIST, the lock is granted. If the master was replaced, the
+// lease ends with that verdict, about four seconds later.
 func (m *Monitor) CheckClientList(ctx context.Context, key string) recovery.Trust {
 	s := m.lockServer(key)
 	stale := &s.stale

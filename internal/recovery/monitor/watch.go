@@ -19,6 +19,14 @@ import (
 //
 // A poll takes a connection of its own. In the client's pools it would take the idle connection that
 // a release needs during a stall, and its failures would open the program's circuit breaker.
+//
+// That connection lasts, so it could stay with a master that has become a replica while the address
+// leads elsewhere. It is therefore closed if the server is a read-only replica, and no restoration
+// is taken from such a server.
+//
+// A poll that finds its connection broken connects again at once, and sends the script's source. A
+// login and a restoration take about seven round trips, so a distant holder would miss the pause if
+// it waited for the next poll.
 
 // replicaReply is the reply of watch.lua on a read-only replica.
 const replicaReply = "replica"

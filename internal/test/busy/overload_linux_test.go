@@ -42,7 +42,7 @@ var overloads = []overload{
 	{name: "busy_callers", calls: 50_000},
 }
 
-// The test prints the table of docs/performance.md. Where CPU is the limit, the winner depends on the machine. So the library
+// The test prints the table of design/costs.md. Where CPU is the limit, the winner depends on the machine. So the library
 // has to win only under a limit of requests, and must not collapse on a server with little CPU.
 func TestTwentyLockersOverloadOneServer(t *testing.T) {
 	for _, o := range overloads {

@@ -3,6 +3,24 @@
 // Fixed limits cannot see that a correction for one kind of trouble has made another kind worse. So
 // .ci/compare builds the program in ./runner twice, and both builds play the same situations. This package
 // chooses the situations and judges the figures. It knows nothing of locks, and stores no figures.
+//
+// A sample has each program with each trouble for every second length, and with each setting
+// without trouble. Each other pair of values occurs in it too. Programs in which one kind of call
+// harms another are played only with the trouble that they are aimed at: see play.Aimed. Leases
+// have the library's default grace period, except with the settings grace and no-grace, and in the
+// program ttls.
+//
+// Without trouble the tolerances are fine, so that a slower hand-over shows. In trouble they are
+// coarse, such as a time that has doubled and grown by a second. Only a take-over well after the
+// trouble must be as quick as before. Many small losses show in the sums over all situations, which
+// each run prints.
+//
+// Each client has a Limiter that counts failures as a circuit breaker would. So the comparison also
+// sees a timeout that the library causes in the program's client and hides from its own callers.
+//
+// A run that passes keeps the commit's figures in ~/.cache/distlock, which nearly halves the time
+// of the next one. Before a release, "bash .ci/long samples" plays three more samples, and both
+// libraries anew.
 package compare
 
 import (

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// A Trade is a figure that is worse than in a release on purpose.
+// A Trade is an accepted regression: a figure that is worse than in a release on purpose. It
+// applies to a situation without trouble only if it says so.
 type Trade struct {
 	Situations string // a regular expression for their names
 	Figures    []Figure

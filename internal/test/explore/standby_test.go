@@ -34,7 +34,7 @@ type witness struct {
 	isNews bool          // the leader has set or renewed its key since that answer
 
 	// hasMissedTerm means that such news was lost without a trace: a later answer had a key that lacked the term, but
-	// was no older than the standby knew it, or it showed a loss again. docs/restarts.md lists both cases.
+	// was no older than the standby knew it, or it showed a loss again. design/recovery.md lists both cases.
 	hasMissedTerm bool
 }
 

@@ -20,6 +20,17 @@ import (
 // go-redis shares a pool of timers among all clients, and a timer must not enter or leave virtual
 // time. So the test must not be parallel, and each test of its package that uses go-redis on real
 // time must be: package testing starts parallel tests after all others have ended.
+//
+// These are the other pitfalls:
+//
+//   - Dial with [Dial], and start subtests with [RunVirtual].
+//   - Virtual time stands still while a goroutine waits for a mutex or a sync.Once, so neither may
+//     be held across I/O. If a test hangs, look for sync.Mutex.Lock in its stacks.
+//   - Prefer Virtual to a plain synctest.Test if several nodes may fail together, because the race
+//     detector can crash there.
+//   - The connection of a subscription ends with its context, so only a real server shows that the
+//     library closes it.
+//   - ACLs, replicas, Cluster, Sentinel and maintenance notifications need real servers.
 func Virtual(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	// The timers of a bubble share one context of the race detector, which crashes if two threads fire

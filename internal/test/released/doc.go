@@ -11,4 +11,7 @@
 //
 // A change that breaks these tests breaks users. Make one only if they gain by it, and put the upgrade step into the
 // changelog.
+//
+// A stored marker counts only on the server that it names. So the tests that load one put in the
+// replication ID of their own master, and move the marker's time to that master's clock.
 package released

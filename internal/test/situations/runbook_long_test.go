@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// This file follows the procedures of docs/runbook.md for a master with replicas. The mistakes that the page warns of
+// This file follows the procedures of docs/operations.md for a master with replicas. The mistakes that the page warns of
 // are tried too, which shows that the load would notice the harm.
 
 // An operation is a master with two replicas and the failover guard, and the fleet that uses it.

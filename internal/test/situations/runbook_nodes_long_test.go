@@ -16,7 +16,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// This file follows the procedures of docs/runbook.md for one Redis and for a quorum.
+// This file follows the procedures of docs/operations.md for one Redis, and of docs/quorum.md.
 
 // A move is a fleet on independent masters, whose list changes.
 type move struct {

@@ -7,6 +7,10 @@
 //
 // A test of a later tier is in a file with that tier's tag, or calls Slow. The rest of this package
 // is for tests that run in several tiers, with more cases in the later ones.
+//
+// A newcomer waits for the default tier, so it leaves out slow tests, and three groups that take
+// long to compile: the tests of package twin, those inside package chaos, and the transport's table
+// of wrapped clients. A few of its tests use miniredis on real sockets, and assert no times.
 package tier
 
 import (

@@ -3,6 +3,10 @@
 //
 // The decision has two parts. The window says how many requests the server can take. The flights that are under way
 // say whether another one may start at all. No request is refused: one that may not leave stays in the queue.
+//
+// A nearby server gets three flights, so that they are long, or one if it is a shard or a node of a
+// quorum. A distant or slow server gets eight. A flight also waits while an answer is overdue, and
+// while the library's quota of the connections is used up, unless answers keep coming.
 package admit
 
 import (

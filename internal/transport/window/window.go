@@ -10,6 +10,11 @@
 //   - A backlog in the server makes answers slow, but does not lower their rate. Sending less cures it.
 //   - A detour, such as a failover to a distant master, lowers the rate. Sending less makes that worse, so the
 //     target grows instead. detour.go tells the two apart.
+//
+// The target is an eighth of the callers' time. A distant server gets twice its distance instead,
+// which is the round trip without a backlog. That ends at three quarters of the callers' time,
+// because the backlog of other processes looks like distance too. But the target is never less than
+// one and a half times the quickest round trip.
 package window
 
 import (

@@ -1,7 +1,3 @@
-// Package supervise runs a command for as long as a lease is held. It forwards signals to the
-// command, lends it the terminal, and ends all of its processes if the lease is lost.
-//
-// A watch decides what to do about each event. A process does it by the means of the system.
 package supervise
 
 import (
