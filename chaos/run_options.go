@@ -26,7 +26,7 @@ import (
 type Options struct {
 	// Seed determines the planned faults and the decisions of the clients; 0 means a random seed.
 	// The timing of threads and networks still differs between runs of one seed. "distlock chaos --simulate"
-	// repeats runs exactly.
+	// repeats nearly all runs exactly.
 	Seed uint64
 
 	Duration time.Duration // how long faults are injected, or up to twice that to get enough leases; default 25 s

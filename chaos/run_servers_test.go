@@ -22,7 +22,7 @@ import (
 	"github.com/lilith/distlock/internal/test/redistest"
 )
 
-// lockRules are the permissions of docs/operating.md for one server, without the keys.
+// lockRules are the permissions of docs/production.md for one server, without the keys.
 const lockRules = "&distlock:wake:* +evalsha +eval +get +set +del +exists +pttl +pexpire +time +info +lastsave " +
 	"+zadd +zrem +zrange +ping +publish +subscribe +wait"
 

@@ -22,5 +22,5 @@ func ForStoredGuard(marker string) Remedy {
 		"First stop every process that uses it, and correct its setting. "+
 		"Wait until its work has ended, and for the longest TTL of the other processes. "+
 		"Only then delete the key %q on this master, which starts the guard again. "+
-		"docs/mistakes.md has the steps, and says when a long job needs --guard-prefix", marker)
+		"docs/troubleshooting.md has the steps, and distlock help guard-prefix says when a long job needs --guard-prefix", marker)
 }

@@ -125,7 +125,7 @@ func (s *stage) derail(format string, args ...any) {
 // must ends the play if err is not nil. The text has no addresses, which are those of proxies.
 func (s *stage) must(err error, what string) {
 	if errors.Is(err, distlock.ErrRejected) {
-		s.conclude(report.NotRun, "the servers rejected "+what, "give the Redis user the permissions in docs/operating.md")
+		s.conclude(report.NotRun, "the servers rejected "+what, "give the Redis user the permissions in docs/production.md")
 	}
 	if err != nil {
 		s.miss("%s failed (%s)", what, history.OutcomeOf(err))

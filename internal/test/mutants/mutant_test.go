@@ -58,7 +58,8 @@ func TestEveryInvariantAndGuaranteeHasABug(t *testing.T) {
 
 	page, err := os.ReadFile(moduleRoot + "/docs/guarantees.md")
 	require.NoError(t, err)
-	guarantees := regexp.MustCompile(`(?m)^\*\*(.+?)\.\*\*`).FindAllStringSubmatch(string(page), -1)
+	table := regexp.MustCompile(`(?s)\| Guarantee \|.*?\n\n`).FindString(string(page))
+	guarantees := regexp.MustCompile(`\n\| (.+?) \|`).FindAllStringSubmatch(table, -1)
 	require.NotEmpty(t, guarantees)
 	for _, g := range guarantees {
 		require.Contains(t, broken, strings.ToLower(g[1]))

@@ -3,7 +3,7 @@ package main
 // forExplorer are bugs that show that the explorer needs each of its programs, and the protocol each safeguard.
 var forExplorer = []Mutant{
 	{
-		Name: "vote-counts-twice", Breaks: "I1, one owner",
+		Name: "vote-counts-twice", Breaks: "I1, one holder",
 		File: "internal/quorum/tally.go", Old: "t.got[b]++", New: "t.got[b] += 2",
 		Test: explorer + "two-nodes",
 	},
@@ -13,7 +13,7 @@ var forExplorer = []Mutant{
 		Test: explorer + "extend-quorum",
 	},
 	{
-		Name: "repair-without-the-guard", Breaks: "I1, one owner",
+		Name: "repair-without-the-guard", Breaks: "I1, one holder",
 		File: "handle.go", Old: "RestartGuard: h.l.cfg.RestartGuard,", New: "",
 		Test: explorer + "guard-repair",
 	},
@@ -45,7 +45,7 @@ var forExplorer = []Mutant{
 		Test: explorer + "hand-over",
 	},
 	{
-		Name: "hand-over-without-the-guard", Breaks: "I1, one owner",
+		Name: "hand-over-without-the-guard", Breaks: "I1, one holder",
 		File: "internal/node/handover.go",
 		Old:  "a := newAcquire(next)",
 		New:  "a := newAcquire(next)\n\ta.guard = 0",

@@ -8,7 +8,7 @@ var inLocker = []Mutant{
 		Test: locker + "TestAWaiterLeavesAHandOverThatHangs",
 	},
 	{
-		Name: "grant-after-the-lease-is-accepted", Breaks: "I1, one owner",
+		Name: "grant-after-the-lease-is-accepted", Breaks: "I1, one holder",
 		File: "attempt.go", Old: "case a.current.term.IsOver(now):", New: "case false:",
 		Test: explorer + "renewal",
 	},

@@ -56,17 +56,17 @@ var inQuorum = []Mutant{
 
 	// Nodes that have restarted.
 	{
-		Name: "old-snapshot-counts-beside-a-refusal", Breaks: "I1, one owner",
+		Name: "old-snapshot-counts-beside-a-refusal", Breaks: "I1, one holder",
 		File: quorumRules, Old: "case anyRefused && otherIsOlder:", New: "case false && anyRefused:",
 		Test: explorer + "restart-beside-a-refusal",
 	},
 	{
-		Name: "lost-log-counts", Breaks: "I1, one owner",
+		Name: "lost-log-counts", Breaks: "I1, one holder",
 		File: "internal/scripts/lib/epoch.lua", Old: "infoField(info, 'aof_base_size:', '^[1-9]') and", New: "",
 		Test: explorer + "restart-without-the-log",
 	},
 	{
-		Name: "node-with-data-shows-no-restart", Breaks: "I1, one owner",
+		Name: "node-with-data-shows-no-restart", Breaks: "I1, one holder",
 		File: quorumRules, Old: "return !otherIsNewer ||", New: "return otherIsNewer && false ||",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
@@ -91,7 +91,7 @@ var inQuorum = []Mutant{
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
 	{
-		Name: "wiped-node-of-a-new-quorum-counts", Breaks: "I1, one owner",
+		Name: "wiped-node-of-a-new-quorum-counts", Breaks: "I1, one holder",
 		File: quorumRules, Old: "e.followsKnownEpoch || isAfterLaunch", New: "isAfterLaunch",
 		Test: "./internal/recovery TestWhichGrantsCount",
 	},
@@ -101,7 +101,7 @@ var inQuorum = []Mutant{
 		Test: explorer + "rolling-restart-with-logs",
 	},
 	{
-		Name: "a-majority-is-excused", Breaks: "I1, one owner",
+		Name: "a-majority-is-excused", Breaks: "I1, one holder",
 		File: quorumRules, Old: "if pausing >= needed ||", New: "if pausing < 0 ||",
 		Test: explorer + "restart-of-all-from-snapshots",
 	},
@@ -111,7 +111,7 @@ var inQuorum = []Mutant{
 		Test: recoveryTable + "TestWhichNodesNeedNoPause",
 	},
 	{
-		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one owner",
+		Name: "loading-counts-as-the-pause-of-a-quorum", Breaks: "I1, one holder",
 		File: quorumRules, Old: "&& together < majority.Of(len(voters))", New: "&& together > 0",
 		Test: "./internal/recovery TestWhichNodesNeedNoPause",
 	},
@@ -136,22 +136,22 @@ var inQuorum = []Mutant{
 		Test: "./internal/quorum TestAVoteThatNobodyHasWonIsNotHeld",
 	},
 	{
-		Name: "restarted-node-completes-a-majority", Breaks: "I1, one owner",
+		Name: "restarted-node-completes-a-majority", Breaks: "I1, one holder",
 		File: quorumRules, Old: "return otherIsOlder &&", New: "return false &&",
 		Test: explorer + "restart-of-a-minority",
 	},
 	{
-		Name: "oldest-node-is-not-awaited", Breaks: "I1, one owner",
+		Name: "oldest-node-is-not-awaited", Breaks: "I1, one holder",
 		File: quorumRules, Old: "now.Add(-riskPeriod - Pause)", New: "now",
 		Test: explorer + "restart-beside-a-slow-elder",
 	},
 	{
-		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one owner",
+		Name: "nodes-that-start-together-do-not-pause", Breaks: "I1, one holder",
 		File: "internal/recovery/monitor/epoch.go", Old: "if !c.IsOn() {\n\t\treturn e", New: "if !c.IsOn() || m.cfg.InQuorum {\n\t\treturn e",
 		Test: explorer + "restart-of-all",
 	},
 	{
-		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one owner",
+		Name: "hand-over-trusts-a-restarted-node", Breaks: "I1, one holder",
 		File: "internal/quorum/lease.go", Old: "attempt.usesRecovery, attempt.riskPeriod = next.UsesRecovery, next.RiskPeriod", New: "",
 		Test: timeouts + "TestAHandOverDoesNotTrustARestartedNode",
 	},

@@ -11,7 +11,7 @@ const (
 var inRecovery = []Mutant{
 	// The pause.
 	{
-		Name: "no-pause", Breaks: "I1, one owner",
+		Name: "no-pause", Breaks: "I1, one holder",
 		File: "internal/scripts/acquire.lua", Old: "if isPaused and not owner then", New: "if false then",
 		Test: explorer + "restart",
 	},
@@ -21,32 +21,32 @@ var inRecovery = []Mutant{
 		Test: explorer + "restart-before-a-renewal",
 	},
 	{
-		Name: "any-stamp-holds", Breaks: "I1, one owner",
+		Name: "any-stamp-holds", Breaks: "I1, one holder",
 		File: "internal/scripts/lib/stamp.lua", Old: "saved == lastSave + 0", New: "lastSave ~= '1'",
 		Test: explorer + "restart-of-readers",
 	},
 	{
-		Name: "stamp-of-the-present-second", Breaks: "I1, one owner",
+		Name: "stamp-of-the-present-second", Breaks: "I1, one holder",
 		File: "internal/scripts/lib/epoch.lua", Old: "saved < seconds - 1 and", New: "",
 		Test: timeouts + "TestARestartInTheSecondOfASnapshotIsNoticed", Needs: "a snapshot that changes LASTSAVE",
 	},
 	{
-		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one owner",
+		Name: "pause-ignores-the-error-of-the-uptime", Breaks: "I1, one holder",
 		File: historyRules, Old: "age := Pause + AgeUncertainty", New: "age := Pause",
 		Test: explorer + "restart",
 	},
 	{
-		Name: "loading-counts-as-pause", Breaks: "I1, one owner",
+		Name: "loading-counts-as-pause", Breaks: "I1, one holder",
 		File: "internal/scripts/lib/epoch.lua", Old: "report[5] == 0 and minAgeIfEmpty or minAge", New: "minAgeIfEmpty",
 		Test: explorer + "restart-from-a-snapshot",
 	},
 	{
-		Name: "outage-counts-as-pause", Breaks: "I1, one owner",
+		Name: "outage-counts-as-pause", Breaks: "I1, one holder",
 		File: historyRules, Old: "h.hadOutage || ", New: "",
 		Test: explorer + "restart-after-an-outage",
 	},
 	{
-		Name: "cluster-startup-counts-as-pause", Breaks: "I1, one owner",
+		Name: "cluster-startup-counts-as-pause", Breaks: "I1, one holder",
 		File: historyRules, Old: "age += clusterStartup", New: "",
 		Test: "./internal/recovery TestWhenAPauseEnds", Needs: "a Cluster",
 	},
@@ -66,12 +66,12 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestOnlyAProcessThatWasKeptAwayPausesAgain",
 	},
 	{
-		Name: "failed-process-trusts-the-marker", Breaks: "I1, one owner",
+		Name: "failed-process-trusts-the-marker", Breaks: "I1, one holder",
 		File: "internal/recovery/monitor/epoch.go", Old: "s.lastFailure = clock.Now()", New: "",
 		Test: timeouts + "TestOnlyAProcessThatWasKeptAwayPausesAgain",
 	},
 	{
-		Name: "short-ttl-ends-the-pause-of-all", Breaks: "I1, one owner",
+		Name: "short-ttl-ends-the-pause-of-all", Breaks: "I1, one holder",
 		File: historyRules, Old: "p.minAge() > h.minAge", New: "h.minAge == 0",
 		Test: recoveryTable + "TestAShortTTLDoesNotEndThePauseOfALongerOne",
 	},
@@ -83,7 +83,7 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheLockersOfAClientShareOneWatch",
 	},
 	{
-		Name: "poll-tells-only-one-locker", Breaks: "I1, one owner",
+		Name: "poll-tells-only-one-locker", Breaks: "I1, one holder",
 		File: "internal/recovery/monitor/watch.go", Old: "range all {", New: "range all[:1] {",
 		Test: timeouts + "TestTheLockersOfAClientShareOneWatch",
 	},
@@ -103,7 +103,7 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheWatchWritesTheMarkerAlthoughItsFirstTryHasFailed",
 	},
 	{
-		Name: "restoration-forgets-its-tenant", Breaks: "I1, one owner",
+		Name: "restoration-forgets-its-tenant", Breaks: "I1, one holder",
 		File: "attempt.go", Old: "a.l.store.ValuesOf(a.ctx)", New: "context.Background()",
 		Test: timeouts + "TestALeaseThatIsLeftAloneKeepsOnlyTheValuesThatHooksRead",
 	},
@@ -129,12 +129,12 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheNodeThatHasRestartedIsNotFloodedByTheMajority",
 	},
 	{
-		Name: "no-watch", Breaks: "I1, one owner",
+		Name: "no-watch", Breaks: "I1, one holder",
 		File: "attempt.go", Old: "a.l.addToWatch(h)", New: "",
 		Test: explorer + "restart-of-readers",
 	},
 	{
-		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one owner",
+		Name: "watch-stays-on-a-dead-connection", Breaks: "I1, one holder",
 		File: "internal/recovery/watch.go", Old: "case l.inFlight == maxInFlight,", New: "case l.inFlight > 0,",
 		Test: timeouts + "TestAHolderFindsANewServerBehindDeadConnections",
 	},
@@ -144,7 +144,7 @@ var inRecovery = []Mutant{
 		Test: timeouts + "TestTheWatchCountsForNoCircuitBreaker",
 	},
 	{
-		Name: "watch-waits-a-turn-to-connect-again", Breaks: "I1, one owner",
+		Name: "watch-waits-a-turn-to-connect-again", Breaks: "I1, one holder",
 		File: "internal/transport/aside.go", Old: "stateAfter(err) == health.Unreachable", New: "health.Unreachable == health.Healthy",
 		Test: timeouts + "TestADistantHolderPutsItsKeyBackWithinThePause",
 	},
@@ -184,17 +184,17 @@ var inRecovery = []Mutant{
 		Test: explorer + "restart-before-the-end",
 	},
 	{
-		Name: "short-extension-confirms-the-term", Breaks: "I1, one owner",
+		Name: "short-extension-confirms-the-term", Breaks: "I1, one holder",
 		File: leaseRules, Old: "if end.Before(l.end) {", New: "if false {",
 		Test: timeouts + "TestAShortExtensionDoesNotHideThatASnapshotHasCutTheLease",
 	},
 	{
-		Name: "restoration-hides-a-longer-term", Breaks: "I1, one owner",
+		Name: "restoration-hides-a-longer-term", Breaks: "I1, one holder",
 		File: leaseRules, Old: " || l.hasShorterTerm(l.answered[i])", New: "",
 		Test: timeouts + "TestARestorationBesideAnExtensionGetsTheLongerTerm",
 	},
 	{
-		Name: "replaced-holder-is-not-told", Breaks: "I1, one owner",
+		Name: "replaced-holder-is-not-told", Breaks: "I1, one holder",
 		File: leaseRules, Old: ":= !l.answered[i].afterPause", New: ":= false",
 		Test: timeouts + "TestAHolderWhoseRestoredKeyIsReplacedIsToldAfterThePause",
 	},
@@ -252,32 +252,32 @@ const sightingRules = "internal/recovery/sighting.go"
 // inMemory has a bug for each safeguard of what a process has seen.
 var inMemory = []Mutant{
 	{
-		Name: "standby-forgets-its-leader", Breaks: "I1, one owner",
+		Name: "standby-forgets-its-leader", Breaks: "I1, one holder",
 		File: "attempt.go", Old: "r.Seen = seen", New: "",
 		Test: explorer + "standby-after-a-flush",
 	},
 	{
-		Name: "standby-checks-only-one-node", Breaks: "I1, one owner",
+		Name: "standby-checks-only-one-node", Breaks: "I1, one holder",
 		File: "internal/node/recovery.go", Old: "a.seen == nil ||", New: "a.seen == nil || x.node.index > 0 ||",
 		Test: explorer + "standby-of-a-quorum",
 	},
 	{
-		Name: "standby-overlooks-its-slowest-node", Breaks: "I1, one owner",
+		Name: "standby-overlooks-its-slowest-node", Breaks: "I1, one holder",
 		File: sightingRules, Old: "len(known) < majority.Of(len(s.counters))", New: "len(known) < majority.Of(99)",
 		Test: timeouts + "TestTheStandbysOfAQuorumDoNotHideALossFromEachOther",
 	},
 	{
-		Name: "standby-overlooks-a-renewal", Breaks: "I1, one owner",
+		Name: "standby-overlooks-a-renewal", Breaks: "I1, one holder",
 		File: sightingRules, Old: "end = max(end, cmp.Or(s.lostAt, now).Add(ttl))", New: "",
 		Test: explorer + "standby-after-a-restart",
 	},
 	{
-		Name: "standby-believes-a-snapshot", Breaks: "I1, one owner",
+		Name: "standby-believes-a-snapshot", Breaks: "I1, one holder",
 		File: sightingRules, Old: "counters[i], isFromSnapshot = earlier, true", New: "",
 		Test: explorer + "standby-after-a-snapshot",
 	},
 	{
-		Name: "renewal-leaves-the-counter-as-it-is", Breaks: "I1, one owner",
+		Name: "renewal-leaves-the-counter-as-it-is", Breaks: "I1, one holder",
 		File: "internal/scripts/extend.lua", Old: "math.max(ARGV[2] + 0, 60000)", New: "ARGV[2]",
 		Test: explorer + "standby-after-a-snapshot",
 	},
@@ -312,12 +312,12 @@ var inMemory = []Mutant{
 		Test: timeouts + "TestWhenAJobThatIsKnownToBeDoneRunsAgain",
 	},
 	{
-		Name: "server-that-was-running-is-overlooked", Breaks: "I1, one owner",
+		Name: "server-that-was-running-is-overlooked", Breaks: "I1, one holder",
 		File: historyRules, Old: "e.Overlap = overlap", New: "",
 		Test: explorer + "server-that-was-running",
 	},
 	{
-		Name: "address-is-never-asked", Breaks: "I1, one owner",
+		Name: "address-is-never-asked", Breaks: "I1, one holder",
 		File: "internal/recovery/monitor/address.go", Old: "successor.Predecessor != id && !hasReturned", New: "successor.Predecessor != id || !hasReturned",
 		Test: explorer + "address-that-moves",
 	},

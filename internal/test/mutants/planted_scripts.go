@@ -3,12 +3,12 @@ package main
 // inScripts are bugs in the Lua scripts.
 var inScripts = []Mutant{
 	{
-		Name: "acquire-takes-a-held-lock", Breaks: "I1, one owner",
+		Name: "acquire-takes-a-held-lock", Breaks: "I1, one holder",
 		File: "internal/scripts/acquire.lua", Old: "owner ~= ARGV[1]", New: "owner == ARGV[1]",
 		Test: explorer + "race",
 	},
 	{
-		Name: "yield-is-a-grant", Breaks: "I1, one owner",
+		Name: "yield-is-a-grant", Breaks: "I1, one holder",
 		File: "internal/scripts/contend.lua", Old: "{'yielded', #waiting}", New: "tonumber(ARGV[3])",
 		Test: explorer + "passed-on",
 	},
@@ -23,7 +23,7 @@ var inScripts = []Mutant{
 		Test: explorer + "race",
 	},
 	{
-		Name: "restart-guard-ignored", Breaks: "I1, one owner",
+		Name: "restart-guard-ignored", Breaks: "I1, one holder",
 		File: "internal/scripts/lib/guard.lua", Old: "and not old", New: "and false",
 		Test: explorer + "guard",
 	},

@@ -3,17 +3,17 @@ package main
 // inStores are bugs in the quorum and in the requests to one node.
 var inStores = []Mutant{
 	{
-		Name: "half-of-the-nodes-is-a-majority", Breaks: "I1, one owner",
+		Name: "half-of-the-nodes-is-a-majority", Breaks: "I1, one holder",
 		File: "internal/majority/majority.go", Old: "return n/2 + 1", New: "return (n + 1) / 2",
 		Test: explorer + "two-nodes",
 	},
 	{
-		Name: "second-reply-of-a-node-counts", Breaks: "I1, one owner", Needs: "a transport that delivers a reply twice",
+		Name: "second-reply-of-a-node-counts", Breaks: "I1, one holder", Needs: "a transport that delivers a reply twice",
 		File: "internal/quorum/round.go", Old: "rd.hasGranted[i] = true,", New: "rd.hasGranted[i] = false,",
 		Test: "./internal/quorum TestARoundCountsEachNodeOnce",
 	},
 	{
-		Name: "abstention-counts-as-a-grant", Breaks: "I1, one owner",
+		Name: "abstention-counts-as-a-grant", Breaks: "I1, one holder",
 		File: "internal/quorum/tally.go", Old: "return abstained", New: "return yes",
 		Test: simulation,
 	},
@@ -96,24 +96,24 @@ var inStores = []Mutant{
 		Test: explorer + "race",
 	},
 	{
-		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one owner", Needs: "a Ring",
+		Name: "ring-chooses-among-reachable-shards", Breaks: "I1, one holder", Needs: "a Ring",
 		File: "internal/transport/topology.go", Old: "if ring.Len() >= len(o.Addrs) {", New: "if true {",
 		Test: "./internal/node TestARingWithoutTheShardOfAKeyHasNoVote",
 	},
 	{
-		Name: "restart-guard-too-short", Breaks: "I1, one owner",
+		Name: "restart-guard-too-short", Breaks: "I1, one holder",
 		File: "internal/node/guard.go",
 		Old:  "time.Since(g.since) >= length {",
 		New:  "time.Since(g.since) >= length/8 {",
 		Test: explorer + "guard",
 	},
 	{
-		Name: "unconfirmed-write-counts", Breaks: "I1, one owner", Needs: "replicas",
+		Name: "unconfirmed-write-counts", Breaks: "I1, one holder", Needs: "replicas",
 		File: "internal/transport/replicas.go", Old: "confirmed < int64(wanted.Count)", New: "confirmed < 0",
 		Test: explorer + "replicas",
 	},
 	{
-		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one owner", Needs: "a Ring",
+		Name: "renamed-key-on-a-substitute-shard", Breaks: "I1, one holder", Needs: "a Ring",
 		File: "internal/transport/command.go", Old: "if lacksShards &&", New: "if false &&",
 		Test: "./internal/test/situations TestARingBehindAPrefixHookHasOneOwnerWhenAShardIsDown",
 	},

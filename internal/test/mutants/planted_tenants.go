@@ -5,17 +5,17 @@ const inTimeouts = "./internal/test/timeouts "
 // forTenants are bugs behind a hook that names keys by the caller's context.
 var forTenants = []Mutant{
 	{
-		Name: "first-pipeline-has-one-tenant", Breaks: "rule 1, one owner",
+		Name: "first-pipeline-has-one-tenant", Breaks: "rule 1, one holder",
 		File: "internal/transport/command.go", Old: "c.isWithheld || ", New: "",
 		Test: inTimeouts + "TestEachRequestOfABurstReachesItsOwnTenant",
 	},
 	{
-		Name: "unseen-tenant-counts-as-harmless", Breaks: "rule 1, one owner",
+		Name: "unseen-tenant-counts-as-harmless", Breaks: "rule 1, one holder",
 		File: "internal/transport/hooks.go", Old: "!n.renames && in.has(x) && in.has(y)", New: "!n.renames",
 		Test: inTimeouts + "TestATenantThatArrivesAfterManyOtherCallsGetsItsOwnLocks",
 	},
 	{
-		Name: "hand-over-to-another-tenant", Breaks: "rule 1, one owner",
+		Name: "hand-over-to-another-tenant", Breaks: "rule 1, one holder",
 		File: "handover.go", Old: "!h.l.sameKeys(ctx, next.ctx)", New: "false",
 		Test: inTimeouts + "TestALockIsNotHandedOverToAnotherTenant",
 	},
