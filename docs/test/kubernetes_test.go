@@ -45,7 +45,7 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	server, err := miniredis.RunTLS(&tls.Config{Certificates: []tls.Certificate{*cert}})
 	require.NoError(t, err)
 	defer server.Close()
-	server.RequireAuth("secret")
+	server.RequireUserAuth("app", "secret")
 
 	dir := t.TempDir() // the mounted secret and the programs of the image
 	for name, text := range map[string]string{
@@ -62,7 +62,7 @@ func TestTheCronJobRunsOnceWithItsSecret(t *testing.T) {
 	container := manifest.Spec.JobTemplate.Spec.Template.Spec.Containers[0]
 	local := strings.NewReplacer(container.Mounts[0].Path, dir, "redis.example.com:6379", server.Addr(), "--wait=1h", "--wait=1m")
 	command := strings.Split(local.Replace(strings.Join(container.Command, "\n")), "\n")
-	require.Contains(t, command, "--node=rediss://"+server.Addr())
+	require.Contains(t, command, "--node=rediss://app@"+server.Addr())
 	for _, want := range []string{"^the report\n$", "^distlock: skipped: .*myapp:nightly-report.*\n$"} {
 		output, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 		require.NoError(t, err, string(output))
