@@ -147,7 +147,7 @@ func (a *acquisition) finalError() *AcquisitionError {
 	case err.completed:
 		err.ending = endOfRecord(&a.failure)
 	case a.stop.OnCompleted && a.failure.metForeignKey() && !err.isData:
-		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its owner has done the job"
+		err.detail = "the job was not run: this is another library's lock, and no wait can tell whether its holder has done the job"
 	}
 	err.undecided = !err.byCaller && !err.isData && !a.isStopped() && a.isUndecided(&a.failure)
 	// The callers of Do and Acquire would take ErrHeld for a sign that another holder does the work. A single try expects to

@@ -32,7 +32,7 @@ func verdictText(verdict error, votes []Vote) string {
 	case len(votes) == 1 && isGuarded(votes[0]):
 		return "Redis is within its failover guard, and grants no locks yet"
 	case len(votes) == 1 && hasJustStarted(votes[0]):
-		return "Redis has just started, and grants no locks yet"
+		return "Redis has just started, and grants no locks yet (in tests, set Config.NoRecovery)"
 	case len(votes) == 1 && wasJustPromoted(votes[0]):
 		return "Redis has just failed over, and grants no locks yet"
 	case len(votes) == 1 && mayBeReplaced(votes[0]):
@@ -59,7 +59,7 @@ func shorten(text string, limit int) string {
 
 // heldBy returns a text that names the holder of a lock. Either argument may be zero: unknown.
 func heldBy(owner string, remaining time.Duration) string {
-	s := "held by " + cmp.Or(owner, "another owner")
+	s := "held by " + cmp.Or(owner, "someone else")
 	if remaining > 0 {
 		s += fmt.Sprintf(", lease ends in %v", rounded(remaining))
 	}
@@ -68,7 +68,7 @@ func heldBy(owner string, remaining time.Duration) string {
 
 // completedBy says whose run succeeded, and for how long that counts.
 func completedBy(owner string, remaining time.Duration) string {
-	return fmt.Sprintf("done by %s, period ends in %v", cmp.Or(owner, "another owner"), rounded(remaining))
+	return fmt.Sprintf("done by %s, period ends in %v", cmp.Or(owner, "an earlier run"), rounded(remaining))
 }
 
 // leaseTimes returns the settings that decide which outage a lease survives, as the start of a list. It returns "" for
@@ -80,7 +80,7 @@ func leaseTimes(ttl, grace time.Duration) string {
 	case grace == 0:
 		return fmt.Sprintf("TTL %v, ", ttl)
 	}
-	return fmt.Sprintf("TTL %v, grace %v, ", ttl, grace)
+	return fmt.Sprintf("TTL %v, grace period %v, ", ttl, grace)
 }
 
 func rounded(remaining time.Duration) time.Duration {

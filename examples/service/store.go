@@ -56,6 +56,6 @@ if tonumber(ARGV[1]) <= 0 then
 	return redis.error_reply("NOFENCE the writer has no fencing token")
 end
 if tonumber(redis.call("HGET", KEYS[1], "fence") or 0) > tonumber(ARGV[1]) then
-	return redis.error_reply("STALE a later owner has begun")
+	return redis.error_reply("STALE a later holder has begun")
 end
 return redis.call("HSET", KEYS[1], "fence", unpack(ARGV))`)

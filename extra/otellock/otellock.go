@@ -141,7 +141,7 @@ func (r *recorder) createInstruments(meter metric.Meter) error {
 	r.errors, errs[4] = meter.Int64Counter("distlock.lock.errors", metric.WithUnit("{error}"),
 		metric.WithDescription("The number of attempts and extensions that Redis did not answer, or rejected."))
 	r.warnings, errs[5] = meter.Int64Counter("distlock.lock.warnings", metric.WithUnit("{warning}"),
-		metric.WithDescription("The number of warnings that a failover guard does not protect the locks."))
+		metric.WithDescription("The number of warnings that locks are at risk, that Redis evicts keys, or that it has lost a lock."))
 	r.votes, errs[6] = meter.Int64Counter("distlock.lock.votes", metric.WithUnit("{vote}"),
 		metric.WithDescription("The number of each node's answers to attempts and extensions, and of its failures to answer."))
 	return errors.Join(errs[:]...)

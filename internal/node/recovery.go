@@ -31,11 +31,11 @@ func (n *Node) PollServers(req *backend.WatchRequest) { n.monitor.PollServers(re
 // paused returns the reply to an acquisition that the epoch e has not granted because of its pause.
 func paused(e *recovery.Epoch) Reply {
 	if e == nil {
-		return Reply{Err: errors.New("the server has paused, but has not told since when it runs")}
+		return Reply{Err: errors.New("the server delays new locks, but has not said when it started")}
 	}
 	left := max(e.PauseEnd.Sub(clock.Now()), time.Millisecond)
 	return Reply{Outcome: backend.Abstained, IsPaused: true, Epoch: e, VotesIn: left, Err: fmt.Errorf(
-		"%w, and holders may still be restoring their locks; it grants locks in %v", EventOf(e), left.Round(time.Millisecond))}
+		"%w, and holders may still be re-creating their keys; it grants locks in %v", EventOf(e), left.Round(time.Millisecond))}
 }
 
 // EventOf returns the error that says how e has begun: with a promotion, or with a start of the server.

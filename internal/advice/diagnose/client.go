@@ -19,7 +19,7 @@ func (e *examination) checkClient() {
 	case e.client.Kind == transport.Unknown:
 		e.report(finding.UnknownClient, fmt.Sprintf("no go-redis client was found in the %s, so the check cannot see its "+
 			"timeouts, or more than one of its servers; waiters poll, and with a Ring inside a lock can have "+
-			"two owners", e.client.Type), useKnownClient)
+			"two holders", e.client.Type), useKnownClient)
 	case e.client.Settings.UsesSentinels:
 		e.checkSentinelTimeouts()
 	case slices.ContainsFunc(e.visits, (*visit).lacksReadTimeout):

@@ -68,7 +68,7 @@ func (v *visit) checkPriorities(replicas []replica) {
 		if err == nil && isPassedOver && v.settings.prioritiesMatter() {
 			v.report(finding.ReplicaPriority,
 				v.words.Sprintf("replica-priority is %d%s: a Sentinel may return to a former master instead, "+
-					"and that gives a lock two owners in spite of %s", priority, whose, wording.FailoverGuard),
+					"and that gives a lock two holders in spite of %s", priority, whose, wording.FailoverGuard),
 				"if Sentinel manages these servers, set replica-priority to a value from 1 to 100 on each"+inTheFile)
 		}
 	}

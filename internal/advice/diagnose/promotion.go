@@ -86,7 +86,7 @@ func (v *visit) reportFailoverSupport(ctx context.Context) {
 	var effect, commands string
 	switch {
 	case isRejection(f.clockErr):
-		err, effect, commands = f.clockErr, "a promoted master does not pause, and no lock is restored", "TIME in scripts"
+		err, effect, commands = f.clockErr, "a promoted master does not delay new locks, and no lost key is re-created", "TIME in scripts"
 	case isRejection(f.decidersErr) && f.hasSentinels:
 		err, effect, commands = f.decidersErr, "a master that its Sentinels have replaced "+goesOnGranting, "PSUBSCRIBE, and PUBSUB in scripts"
 	case isRejection(f.decidersErr):
@@ -120,8 +120,8 @@ func (s *settings) whatRemainsOfFailovers() string {
 	case s.info["master_replid"] == "":
 		return recoveryIsOff + "because INFO hides master_replid"
 	}
-	remains := "; the recovery restores a lock only if its holder reaches the new master within " +
-		recovery.PromotionPause.String() + ", and a record only if its Locker asks again"
+	remains := "; lock recovery re-creates a lock only if its holder reaches the new master within " +
+		recovery.PromotionPause.String() + ", and a completion record only if its Locker asks again"
 	if s.inQuorum || s.failover.showsDeciders {
 		return remains
 	}

@@ -24,12 +24,12 @@ func (v *visit) lacksRecovery() bool {
 // andNoRecovery returns the clause that follows a problem about INFO, or "" if scripts have what the recovery needs.
 func (s *settings) andNoRecovery() string {
 	if s.lacksRecovery {
-		return "; the recovery is off, because it needs the run_id and the uptime from INFO in scripts"
+		return "; lock recovery is off, because it needs the run_id and the uptime from INFO in scripts"
 	}
 	return ""
 }
 
-const recoveryIsOff = "; the recovery, which would restore some of those locks, is off "
+const recoveryIsOff = "; lock recovery, which would re-create some of those locks, is off "
 
 // whyNoRecovery returns the clause that follows a problem about lost locks, or "" if the Locker has the recovery.
 func (s *settings) whyNoRecovery() string {
@@ -51,8 +51,8 @@ func (s *settings) whatRemains() string {
 	}
 	inTime := "only if its holder reaches the server within " + recovery.Pause.String() + " of its start"
 	if s.server().Kind() == deployment.Quorum && s.info["aof_enabled"] == "0" { // see recovery.Discounted
-		return "; for one TTL, the recovery keeps a node that has restarted empty from completing a second majority, " +
-			"but it restores a lock " + inTime + ", and a record only if its Locker asks again"
+		return "; for one TTL, lock recovery keeps a node that has restarted empty from completing a second majority, " +
+			"but it re-creates a lock " + inTime + ", and a completion record only if its Locker asks again"
 	}
-	return "; the recovery restores a lock " + inTime + ", and a record only if its Locker asks again"
+	return "; lock recovery re-creates a lock " + inTime + ", and a completion record only if its Locker asks again"
 }

@@ -33,7 +33,7 @@ func checkRestarts(ctx context.Context, nodes []*examination) (findings []distlo
 		return nil
 	}
 	if i := awaitPauses(ctx, voters); i >= 0 {
-		f := finding.NodeRestarted.New("it has just started, and the check has ended within its pause", "check again")
+		f := finding.NodeRestarted.New("it has just started, and still delayed new locks when the check ended", "check again")
 		return []distlock.Finding{on(visits[i].name, f)}
 	}
 	now := steady.Now()

@@ -29,7 +29,7 @@ func (s *settings) checkService() *distlock.Finding {
 		conflict  = ": each master can grant the same lock"
 		oneMaster = "keep the locks on a database that has only one master"
 	)
-	onlyIfTolerable := "keep the locks on another server. Or, if two owners are tolerable, " + s.limitHarm() + " and accept the risk"
+	onlyIfTolerable := "keep the locks on another server. Or, if two holders are tolerable, " + s.limitHarm() + " and accept the risk"
 	isElastiCacheWithoutNodes := s.info["os"] == "Amazon ElastiCache" && s.info["run_id"] == ""
 	switch {
 	case s.isActiveReplica():
@@ -38,7 +38,7 @@ func (s *settings) checkService() *distlock.Finding {
 		return finding.SeveralMasters.New("it is an Active-Active database"+conflict, oneMaster)
 	case s.info["upstash_version"] != "" || s.hasHost(upstashHost):
 		return finding.EventuallyConsistent.New(
-			"it is Upstash, which is eventually consistent: a lock can have two owners", onlyIfTolerable)
+			"it is Upstash, which is eventually consistent: a lock can have two holders", onlyIfTolerable)
 	case isElastiCacheWithoutNodes || s.hasHost(serverlessHost):
 		return finding.ServiceEvicts.New("it is ElastiCache Serverless, which always evicts: "+
 			"at its limit of storage, it deletes locks that are held", onlyIfTolerable)

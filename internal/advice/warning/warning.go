@@ -15,23 +15,23 @@ import (
 // NoRecovery returns the warning about a server that does not tell a script since when it runs. refusal is its answer to
 // INFO, or "" if that only lacks the fields. The warning matches errors.ErrUnsupported.
 func NoRecovery(refusal string) error {
-	return wording.Errorf(errors.ErrUnsupported, "the recovery is off, so a restart or a failover that loses a lock can give it "+
-		"a second owner: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
+	return wording.Errorf(errors.ErrUnsupported, "lock recovery is off, so a restart or a failover that loses a lock can give it "+
+		"a second holder: %s (let scripts call INFO and LASTSAVE, or accept that with %s)",
 		cmp.Or(refusal, "INFO has no run_id or no uptime"), wording.NoRecovery)
 }
 
 // NoMarker returns the warning about a promoted master on which the marker of the promotion cannot be written. It matches
 // errors.ErrUnsupported.
 func NoMarker(refusal string) error {
-	return wording.Errorf(errors.ErrUnsupported, "the recovery from a failover is off, so a failover that loses a lock can give it "+
-		"a second owner: %s (let scripts call TIME, and allow keys that begin with the prefix and end in :distlock:promotion; "+
+	return wording.Errorf(errors.ErrUnsupported, "lock recovery is off for failovers, so a failover that loses a lock can give it "+
+		"a second holder: %s (let scripts call TIME, and allow keys that begin with the prefix and end in :distlock:promotion; "+
 		"or accept that with %s)", refusal, wording.NoRecovery)
 }
 
 // NoVerdict returns the warning about a server that does not show its Sentinels or the other masters of its Cluster. It
 // matches errors.ErrUnsupported.
 func NoVerdict(refusal string) error {
-	return wording.Errorf(errors.ErrUnsupported, "a master that is cut off and replaced goes on granting locks: %s (behind Sentinel, "+
+	return wording.Errorf(errors.ErrUnsupported, "a master that is partitioned and replaced goes on granting locks: %s (behind Sentinel, "+
 		"allow +pubsub|numsub and the selector (+psubscribe &__sentinel__:hello); on a Cluster, allow +cluster|nodes)", refusal)
 }
 
@@ -45,14 +45,14 @@ func Evicts(policy string) error {
 // holder's, and left is the rest of its lease. The warning matches health.ErrKeyLost.
 func KeyLost(key, token string, left time.Duration) error {
 	return wording.Errorf(health.ErrKeyLost, "the server has lost the lock %.100q in a flush, a restart or a failover, and its holder "+
-		"may still be working: this process waits up to %v for it to restore or release the lock "+
+		"may still be working: this process waits up to %v for it to re-create or release the lock "+
 		"(if you are sure that the holder has stopped, end the wait with distlock release --token %q)", key, left.Round(time.Second), token)
 }
 
 // NoMajority returns the warning about a master with a failover guard, which has too many replicas for minReplicas.
 func NoMajority(replicas, minReplicas int) error {
 	return wording.Errorf(nil, "the master has %d replicas, and %s is %d: that is no majority of the %d servers, "+
-		"so a failover can give a lock two owners in spite of %s (%s)",
+		"so a failover can give a lock two holders in spite of %s (%s)",
 		replicas, wording.MinReplicas, minReplicas, 1+replicas, wording.FailoverGuard, MakeMajority(replicas, minReplicas))
 }
 

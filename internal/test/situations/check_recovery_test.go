@@ -29,9 +29,9 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfARestart(t *testing.T) {
 		clients []redis.UniversalClient
 		remains string
 	}{
-		{checkConfig, one, "restores a lock only if its holder reaches the server within 2s of its start, and a record only if its Locker asks again"},
-		{checkConfig, redistest.Clients(servers), "from completing a second majority, but it restores a lock only if"},
-		{checkConfig, replicated, "within 2s of its start, and a record only if its Locker asks again"},
+		{checkConfig, one, "re-creates a lock only if its holder reaches the server within 2s of its start, and a completion record only if its Locker asks again"},
+		{checkConfig, redistest.Clients(servers), "from completing a second majority, but it re-creates a lock only if"},
+		{checkConfig, replicated, "within 2s of its start, and a completion record only if its Locker asks again"},
 		{without, one, "is off with Config.NoRecovery"},
 		{guarded, replicated, "is off with a guard"},
 	} {
@@ -50,7 +50,7 @@ func TestCheckSaysThatTheRecoveryIsOffIfScriptsCannotCallInfo(t *testing.T) {
 	requireFindingOf(t, check(t, checkConfig, client), distlock.Risky, "is off because scripts cannot read")
 
 	server.Do("ACL", "SETUSER", "default", "-info")
-	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Risky, "the recovery is off")
+	f := requireFindingOf(t, check(t, checkConfig, server.Client()), distlock.Risky, "lock recovery is off")
 	require.Equal(t, finding.InfoRefused.ID, f.ID)
 }
 
@@ -58,7 +58,7 @@ func TestCheckSaysThatTheRecoveryIsOffIfScriptsCannotCallInfo(t *testing.T) {
 func TestCheckPromisesNothingForANodeThatLosesTheEndOfItsFile(t *testing.T) {
 	t.Parallel()
 	clients := redistest.Clients(redistest.StartN(t, 3, "--appendonly", "yes", "--appendfsync", "everysec"))
-	f := requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "restores a lock only if")
+	f := requireFindingOf(t, check(t, checkConfig, clients...), distlock.Risky, "re-creates a lock only if")
 	require.NotContains(t, f.Problem, "majority")
 }
 
@@ -72,11 +72,11 @@ func TestCheckSaysWhatTheRecoveryLeavesOfTheRiskOfAFailover(t *testing.T) {
 		require.Equal(t, finding.FailoverLosesLocks.ID, f.ID)
 		return f.Problem
 	}
-	require.Regexp(t, "reaches the new master within 4s, and a record only if its Locker asks again.*"+oldMasterGoesOn, problem(checkConfig))
+	require.Regexp(t, "reaches the new master within 4s, and a completion record only if its Locker asks again.*"+oldMasterGoesOn, problem(checkConfig))
 
 	redistest.StartSentinels(t, 1, d.masters[0], never) // The client has the master's address, as behind a proxy.
 	awaitSentinel(d.masters[0])
-	require.Regexp(t, "within 4s, and a record only if its Locker asks again$", problem(checkConfig))
+	require.Regexp(t, "within 4s, and a completion record only if its Locker asks again$", problem(checkConfig))
 
 	without, unfenced := checkConfig, checkConfig
 	without.NoRecovery, unfenced.NoFencing = true, true

@@ -29,7 +29,7 @@ func startPromoted(t *testing.T, args ...string) *redistest.Server {
 func pauses(t *testing.T, client redis.UniversalClient, cfg distlock.Config, key string) bool {
 	var hasPaused atomic.Bool
 	cfg.Trace = &distlock.Trace{Vote: func(e distlock.Event) {
-		if e.Vote.Outcome == distlock.Abstained && strings.Contains(e.Err.Error(), "may still be restoring") {
+		if e.Vote.Outcome == distlock.Abstained && strings.Contains(e.Err.Error(), "may still be re-creating") {
 			hasPaused.Store(true)
 		}
 	}}

@@ -243,7 +243,7 @@ func TestAKeyThatWasDeletedDoesNotComeBackWithTheServersData(t *testing.T) {
 			s.Do("SAVE")
 			restartAll(time.Second, s)
 			s.Await(func() bool { return !h.IsHeld() })
-			require.ErrorContains(t, h.Err(), "Redis has restarted or failed over, and the key could not be restored")
+			require.ErrorContains(t, h.Err(), "Redis has restarted or failed over, and the key could not be re-created")
 			require.Nil(t, s.Do("GET", "k"))
 		})
 	}
