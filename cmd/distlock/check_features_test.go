@@ -160,7 +160,7 @@ func TestEachFeatureWorksBehindSentinelWithoutLengtheningItsGuard(t *testing.T) 
 	master.Do("SET", marker, over)
 	c = checkFeaturesOf(t, flags...)
 	c.requireResults(t, results{"replicas": "works", "guard": "works"})
-	require.Contains(t, c.details["guard"], "pause is over")
+	require.Contains(t, c.details["guard"], "no longer delays new locks")
 	require.Equal(t, over, master.Do("GET", marker))
 
 	master.Do("SET", marker, strings.TrimSuffix(started, "0")+"36000000")

@@ -97,7 +97,7 @@ func listAll(ctx context.Context, conn *connect.Conn, stderr io.Writer) (locks [
 	}
 	if len(unclear) > 0 {
 		output.Message(stderr, fmt.Sprintf("left out %s with a UUID alone, such as %s\n"+
-			"such a key is data, or a lock with neither an owner's name nor a fencing token; --prefix shows it",
+			"such a key is data, or a lock with neither a holder's name nor a fencing token; --prefix shows it",
 			output.Count(len(unclear), "key", "keys"), output.QuoteAlways(unclear[0])))
 	}
 	return locks, nil

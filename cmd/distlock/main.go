@@ -59,7 +59,7 @@ func execute(args []string, stdout, stderr io.Writer) int {
 		args, err = cleanArgs(root, args)
 	}
 	if err == nil && len(command) > 0 && !slices.Contains(args, "run") {
-		output.Message(stderr, "warning: what follows -- is ignored: only distlock run runs a command")
+		output.Message(stderr, "warning: what follows -- is ignored: only distlock run runs a program")
 	}
 	if err == nil {
 		err = root.Run(context.Background(), args)

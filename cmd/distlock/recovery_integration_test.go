@@ -79,7 +79,7 @@ func TestAVerboseRunSaysOnceThatItWaitsOutAPause(t *testing.T) {
 	t.Parallel()
 	// The pause after a promotion begins with the first process, however late that comes.
 	_, stderr := runUnderLock(t, args(jobOn(promoted(t)), "--verbose"), "true").endsWith(0)
-	require.Regexp(t, `^distlock: waiting for job, because new locks pause: .*the server has just .*\n$`, stderr)
+	require.Regexp(t, `^distlock: waiting for job, because new locks are delayed: .*the server has just .*\n$`, stderr)
 }
 
 func TestARunWithoutTheRecoveryAsksForNoRestart(t *testing.T) {
@@ -127,7 +127,7 @@ func TestTheRowOfTheRecoverySaysWhatTheServersLack(t *testing.T) {
 	for _, c := range []struct{ nodes, result, detail string }{
 		{usual[0].Addr(), "works", "uptime and LASTSAVE"},
 		{noLastSave.Addr(), "works", "INFO replication"},
-		{noInfo.Addr(), "fails", "locks work, but none is restored"},
+		{noInfo.Addr(), "fails", "locks work, but none is re-created"},
 		{usual[0].Addr() + "," + usual[1].Addr() + "," + noInfo.Addr(), "limited", "on 1 of 3 nodes"},
 	} {
 		got := checkFeaturesOf(t, "--node", c.nodes)

@@ -57,7 +57,7 @@ func release(ctx context.Context, cmd *cli.Command) error {
 	}
 	token := cmd.String("token")
 	if token == "" {
-		return exit.Usagef("--token is missing: stop the lock's owner first, then give the token that distlock status " +
+		return exit.Usagef("--token is missing: stop the lock's holder first, then give the token that distlock status " +
 			"shows, or that a waiting process has logged")
 	}
 	conn, err := openWithoutLease(t)

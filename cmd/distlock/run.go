@@ -140,7 +140,7 @@ func (j *job) replaceHeldCode(ended error) error {
 		return ended
 	}
 	return exit.Errorf(exit.False,
-		"the command ended with code %d, which is that of --held-code; the exit code is 1 instead", e.Code)
+		"the program ended with code %d, which is that of --held-code; the exit code is 1 instead", e.Code)
 }
 
 // succeeded reports whether the command returned 0.
@@ -230,7 +230,7 @@ func (j *job) hold(handle *distlock.Handle, signals <-chan os.Signal) (ended err
 	j.innerSkipped = hasSkipped()
 	if j.innerSkipped && succeeded(ended) {
 		if j.explains() {
-			j.say("this run counts as no success, because a distlock run inside it has found its key held")
+			j.say("this run does not count as a success, because a distlock run inside it has found its key held")
 		}
 		return reportSkip(ended)
 	}
@@ -269,7 +269,7 @@ func (j *job) released(err, ended error) error {
 		}
 		return &exit.Error{Code: exit.Lost}
 	case errors.As(err, &lost):
-		return exit.Errorf(exit.Lost, "the lease was lost before the command ended: %s", output.Error(lost))
+		return exit.Errorf(exit.Lost, "the lease was lost before the program ended: %s", output.Error(lost))
 	case errors.As(err, &failed):
 		j.say(fmt.Sprintf("%s\nthe lock is free when its lease expires, within %v", output.Error(failed), j.Config.TTL))
 	}

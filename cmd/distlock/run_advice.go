@@ -28,7 +28,7 @@ func (j *job) adviceFor(err error) (lines string) {
 		}
 		hasName := func(v distlock.Vote) bool { return v.Owner != "" } // Any other key may be a program's data.
 		if isClearlyLonger(keptFor(err), j.Config.TTL) && slices.ContainsFunc(votesOf(err), hasName) {
-			lines += "\nthat lease is longer than this run's --ttl; if its TTL is a mistake, first stop its owner, " +
+			lines += "\nthat lease is longer than this run's --ttl; if its TTL is a mistake, first stop its holder, " +
 				"and then free the key with distlock release and the token that distlock status shows"
 		}
 	case isInOwnGuard(err):
@@ -47,7 +47,7 @@ func (j *job) adviceFor(err error) (lines string) {
 func (j *job) glossary() wording.Glossary {
 	g := output.Glossary()
 	if j.keep {
-		g[wording.RenewInstead] = "but --keep then holds the lock for only that time after the command, " +
+		g[wording.RenewInstead] = "but --keep then holds the lock for only that time after the program, " +
 			"because nothing renews a kept lock"
 	}
 	return g
@@ -56,7 +56,7 @@ func (j *job) glossary() wording.Glossary {
 // longerTTLNote returns the lines that say what else follows from a longer --ttl, each after a line end.
 func (j *job) longerTTLNote() string {
 	if j.keep {
-		return j.guardLimitNote() + "\nwith --keep, a longer --ttl also keeps the lock for longer after the command"
+		return j.guardLimitNote() + "\nwith --keep, a longer --ttl also keeps the lock for longer after the program"
 	}
 	return j.guardLimitNote()
 }

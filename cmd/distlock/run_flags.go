@@ -54,7 +54,7 @@ func withoutSeparator(err error, command []string) error {
 	if command != nil {
 		return err
 	}
-	return exit.Usagef("%v\nthe command goes after --, as in -- ./report --full", err)
+	return exit.Usagef("%v\nthe program goes after --, as in -- ./report --full", err)
 }
 
 func runFlags() []cli.Flag {
@@ -150,7 +150,7 @@ func jobOf(cmd *cli.Command, command []string) (*job, error) {
 		return nil, err
 	}
 	if len(command) == 0 {
-		return nil, exit.Usagef("the command is missing: give it after --, as in -- ./report --full")
+		return nil, exit.Usagef("the program is missing: give it after --, as in -- ./report --full")
 	}
 	if _, err := t.Config.Validate(); err != nil {
 		return nil, exit.Usagef("%v", reword.Error(err, j.glossary()))
@@ -192,7 +192,7 @@ func (j *job) checkFlags(cmd *cli.Command) error {
 	case j.keep && (j.shared || cmd.IsSet("permits")):
 		return exit.Usagef("--keep and %s do not go together: the kept lock would not prevent another run", sharing)
 	case j.keep && j.wait >= j.Config.TTL:
-		return exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the command would run again; "+
+		return exit.Usagef("--wait is %v, but --keep holds the lock for only %v: the program would run again; "+
 			"use a longer --ttl or a shorter --wait%s", j.wait, j.Config.TTL, j.guardLimitNote())
 	case j.heldCode < 0 || j.heldCode >= exit.CannotRun || j.heldCode != exit.Held && slices.Contains(distlockCodes, j.heldCode):
 		return exit.Usagef("--held-code is %d: it must be from 0 to 125, and none of distlock's other exit codes", j.heldCode)

@@ -127,7 +127,7 @@ func TestAStopSignalEndsTheWaitWithoutATerminal(t *testing.T) {
 				s.signal(sig)
 				stdout, stderr := s.endsWith(exit.Signal + int(sig))
 				require.Empty(t, stdout)
-				require.Contains(t, stderr, "before the command was started")
+				require.Contains(t, stderr, "before the program was started")
 			})
 		}
 	}

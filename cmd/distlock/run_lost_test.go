@@ -94,7 +94,7 @@ func TestACommandThatIgnoresSIGTERMIsKilledAfterTheGrace(t *testing.T) {
 			require.Equal(t, "held", s.line())
 			takeOver(t, nodes)
 			_, stderr := s.endsWith(exit.Lost)
-			require.Contains(t, stderr, "killing the command: it has not ended within "+grace)
+			require.Contains(t, stderr, "killing the program: it has not ended within "+grace)
 		})
 	}
 }
@@ -128,7 +128,7 @@ func TestALossFoundByTheReleaseIsReported(t *testing.T) {
 	takeOver(t, nodes)
 	require.NoError(t, s.stdin.Close())
 	_, stderr := s.endsWith(exit.Lost)
-	require.Contains(t, stderr, "lost before the command ended")
+	require.Contains(t, stderr, "lost before the program ended")
 	require.Equal(t, "another", must(nodes[0].Get("job")))
 }
 
@@ -171,7 +171,7 @@ func TestTheLeaseEndsEarlyEnoughForTheCommandToStop(t *testing.T) {
 				_, err = j.acquire(t.Context(), l, signals)
 			}
 			redistest.Close(t, l)
-			require.ErrorContains(t, err, "before the command was started")
+			require.ErrorContains(t, err, "before the program was started")
 			require.InDelta(t, want.Minutes(), (time.Hour - left).Minutes(), 2, "%s with --grace %v", name, grace)
 		}
 	}
@@ -251,7 +251,7 @@ func TestALeaseThatExpiresAfterTheCommandIsNoLossWithKeep(t *testing.T) {
 	freeze(t, nodes[0])
 	require.NoError(t, s.stdin.Close())
 	s.rest()
-	if stderr := s.wait(); !strings.Contains(stderr, "ending the command") { // as on a busy machine
+	if stderr := s.wait(); !strings.Contains(stderr, "ending the program") { // as on a busy machine
 		require.Zero(t, s.cmd.ProcessState.ExitCode(), stderr)
 		require.Contains(t, stderr, "the lock may be free before its TTL is over")
 	}

@@ -100,7 +100,7 @@ func (j *job) refuseNested(e distlock.Event) {
 	if j.permits > 1 {
 		held = "holds a permit, and no other is free"
 	}
-	j.giveUp(exit.Usagef("the command was not run: this run is nested in another distlock run of the key %s, which %s\n"+
+	j.giveUp(exit.Usagef("the program was not run: this run is nested in another distlock run of the key %s, which %s\n"+
 		"use another --key, or remove one of the two runs", output.Quote(j.Key), held))
 }
 

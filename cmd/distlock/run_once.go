@@ -47,7 +47,7 @@ func (j *job) runOnce(ctx context.Context, locker *distlock.Locker, signals <-ch
 	}
 	var failed *distlock.OperationError
 	if errors.As(err, &failed) && succeeded(ended) {
-		j.say(output.Error(failed) + "\nthe command succeeded, but it may run again within the period")
+		j.say(output.Error(failed) + "\nthe program succeeded, but it may run again within the period")
 		return ended
 	}
 	return j.released(cmp.Or(j.releaseErr, err), ended)

@@ -62,7 +62,7 @@ func TestOnceWaitsForTheResultOfAnotherMachine(t *testing.T) {
 	require.Eventually(t, func() bool { return nodes[0].Exists("{job}:queue") }, testTimeout, time.Millisecond)
 	stopped.signal(syscall.SIGTERM)
 	_, stderr := stopped.endsWith(exit.Signal + 15)
-	require.Contains(t, stderr, "terminated before the command was started")
+	require.Contains(t, stderr, "terminated before the program was started")
 
 	_, stderr = runUnderLock(t, args(once, "--wait", "1ms"), "echo ran").endsWith(exit.Held)
 	require.Contains(t, stderr, "held by ")
@@ -85,7 +85,7 @@ func TestOnceReportsASuccessThatWasNotRecorded(t *testing.T) {
 	require.NoError(t, s.stdin.Close())
 	_, stderr := s.endsWith(0)
 	require.Contains(t, stderr, "complete \"job\": Redis is unavailable")
-	require.Contains(t, stderr, "the command succeeded, but it may run again within the period")
+	require.Contains(t, stderr, "the program succeeded, but it may run again within the period")
 }
 
 func TestOnceUsageErrors(t *testing.T) {
@@ -139,7 +139,7 @@ func TestVerboseSaysWithoutATerminalWhyARunWaitsOrIsSkipped(t *testing.T) {
 	s := startSession(t, "sh", args("-c", `exec "$0" "$@" 2>&1`, binary, "run", flags(nodes), "--once", "7h", "--verbose",
 		"--", "echo", "ran")...)
 	// The inspection for a message has a short timeout. Without its answer, the name is missing.
-	require.Regexp(t, `^distlock: waiting for job, which is held by (web-7|another owner)$`, s.line())
+	require.Regexp(t, `^distlock: waiting for job, which is held by (web-7|someone else)$`, s.line())
 	require.NoError(t, h.Complete(t.Context(), 7*time.Hour))
 	require.Regexp(t, `^distlock: skipped: (job was done by web-7; its period ends in [67]h|another run)`, s.line())
 	stdout, _ := s.endsWith(0)

@@ -46,7 +46,7 @@ func (j *job) limitOutage(limit time.Duration) func(distlock.Event) {
 		}
 		failedAt = time.Now()
 		if lasted >= limit {
-			j.giveUp(exit.Errorf(exit.Unavailable, "the command was not run: giving up after an outage of %v; "+
+			j.giveUp(exit.Errorf(exit.Unavailable, "the program was not run: giving up after an outage of %v; "+
 				"to wait for longer, give --wait TIME\n%s", limit, output.Error(e.Err)))
 		}
 	}

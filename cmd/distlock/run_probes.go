@@ -53,7 +53,7 @@ func (j *job) parseProbes(cmd *cli.Command) error {
 	case 0:
 		return exit.Usagef("--liveness-url must have a port from 1 to 65535, as in http://localhost:8080/healthz")
 	case portNumber(port): // /livez could ask itself without end
-		return exit.Usagef("--listen and --liveness-url have the same port: give --listen one that the command does not use")
+		return exit.Usagef("--listen and --liveness-url have the same port: give --listen one that the program does not use")
 	}
 	j.probes.LivenessURL = target
 	return nil

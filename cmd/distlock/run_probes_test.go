@@ -117,7 +117,7 @@ func TestAfterAFailedProbeSIGTERMEndsTheCommandWithinItsGrace(t *testing.T) {
 	r := startProbedRun(t)
 	r.signal(syscall.SIGTERM)
 	r.rest()
-	require.Contains(t, r.wait(), "ending the command")
+	require.Contains(t, r.wait(), "ending the program")
 	require.True(t, r.isFree())
 }
 

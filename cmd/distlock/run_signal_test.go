@@ -59,7 +59,7 @@ func TestASignalEndsTheWaitForTheLock(t *testing.T) {
 	s.signal(syscall.SIGTERM)
 	stdout, stderr := s.endsWith(exit.Signal + int(syscall.SIGTERM))
 	require.Empty(t, stdout)
-	require.Contains(t, stderr, "terminated before the command was started")
+	require.Contains(t, stderr, "terminated before the program was started")
 	for _, n := range nodes {
 		require.Equal(t, "another", must(n.Get("job")))
 	}

@@ -102,7 +102,7 @@ func TestAHeldLockIsReported(t *testing.T) {
 	stdout, stderr := runUnderLock(t, flags(nodes), "echo ran").endsWith(exit.Held)
 	require.Empty(t, stdout)
 	require.Contains(t, stderr, "distlock: ")
-	require.Contains(t, stderr, "held by another owner")
+	require.Contains(t, stderr, "held by someone else")
 	require.Equal(t, "another", must(nodes[0].Get("job")))
 }
 
@@ -234,7 +234,7 @@ func TestTheLockIsReleasedIfTheCommandCannotStart(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			nodes := startNodes(t, 3)
 			_, stderr := startSession(t, binary, args("run", flags(nodes), "--", path)...).endsWith(code)
-			require.Contains(t, stderr, "cannot run the command")
+			require.Contains(t, stderr, "cannot run the program")
 			require.Contains(t, stderr, path)
 			require.Eventually(t, func() bool { return isFree(nodes) }, testTimeout, time.Millisecond)
 		})

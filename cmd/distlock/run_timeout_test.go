@@ -125,7 +125,7 @@ func TestTheLockIsHeldForProcessesThatOutliveACommandWhichWasCutOff(t *testing.T
 				"--", "sh", "-c", script)...)
 			want := []string{fmt.Sprint("exit ", code), "step"}
 			if waits {
-				require.Contains(t, s.line(), "still waiting for processes of the command")
+				require.Contains(t, s.line(), "still waiting for processes of the program")
 				require.Contains(t, s.line(), "the lock is held until they have ended")
 				want = []string{want[1], want[0]}
 			} else {

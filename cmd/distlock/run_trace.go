@@ -78,7 +78,7 @@ func (j *job) reportPause() func(distlock.Event) {
 		nodes := len(j.conn.Clients)
 		if e.Vote.Outcome == distlock.Abstained && nodes-len(cannotGrant) < majority.Of(nodes) {
 			said = true
-			j.say(fmt.Sprintf("waiting for %s, because new locks pause: %s: %s",
+			j.say(fmt.Sprintf("waiting for %s, because new locks are delayed: %s: %s",
 				output.Quote(j.Key), e.Vote.Server, output.Error(e.Vote.Err)))
 		}
 	}

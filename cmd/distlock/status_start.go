@@ -31,8 +31,8 @@ const unknownAge time.Duration = math.MaxInt64
 // true with and without the recovery, because status cannot know the settings of other processes.
 func (o *obstacles) addRecentEvents(started, promoted time.Duration) {
 	const (
-		mayBeLost = " has lost the key, its holder may still be at work, and may put it back"
-		pause     = "processes with the recovery get no new lock for about %v after a %s"
+		mayBeLost = " has lost the key, its holder may still be at work, and may re-create it"
+		pause     = "processes with lock recovery get no new lock for about %v after a %s"
 	)
 	if started < recentStart {
 		o.JustStarted = fmt.Sprintf("up for %v: if a restart"+mayBeLost, started)

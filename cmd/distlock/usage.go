@@ -91,7 +91,7 @@ var invalidValue = regexp.MustCompile(`(?s)^invalid value .* for flag -([\w-]+):
 var unknownFlag = regexp.MustCompile(`(?s)^flag provided but not defined: -([A-Z]$|[a-z-]*)(.*)$`)
 
 // timeoutIsNoWait is for users of flock, whose --timeout limits the wait for the lock.
-const timeoutIsNoWait = "--timeout ends the command once it has run for that long; to limit the wait for the lock, use --wait"
+const timeoutIsNoWait = "--timeout ends the program once it has run for that long; to limit the wait for the lock, use --wait"
 
 // onUsageError converts an error of the flag parser.
 func onUsageError(_ context.Context, cmd *cli.Command, err error, _ bool) error {

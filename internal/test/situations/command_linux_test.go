@@ -68,7 +68,7 @@ func TestCronReportsFailuresAndNothingElse(t *testing.T) {
 		{run + "111 --key held -- echo ran || [ $? -eq 111 ]", "", 0},
 		{run + "111 --key job -- sh -c 'exit 75' || [ $? -eq 111 ]", "", 1},
 		{run + "111 --key job -- sh -c 'exit 111' || [ $? -eq 111 ]", "--held-code", 1},
-		{run + "75 --key job -- distlock run --key held -- true || [ $? -eq 75 ]", "held by another owner", 1},
+		{run + "75 --key job -- distlock run --key held -- true || [ $? -eq 75 ]", "held by someone else", 1},
 		{run + "0 --key job -- no-such-command", "no-such-command", 127},
 		{"DISTLOCK_NODES=redis://" + redistest.ClosedAddr(t) + " " + run + "0 --key job -- true", "refused", 69},
 	} {

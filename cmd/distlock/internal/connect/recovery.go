@@ -44,5 +44,5 @@ func InvalidVariable(err error) error {
 	if !strings.HasPrefix(text, "could not parse") || !strings.Contains(text, envSource(NoRecoveryEnv).String()) {
 		return nil
 	}
-	return errors.New("the value of " + NoRecoveryEnv + " cannot be read: give 1 or true to turn the recovery off, or unset it")
+	return errors.New("the value of " + NoRecoveryEnv + " cannot be read: give 1 or true to turn lock recovery off, or unset it")
 }

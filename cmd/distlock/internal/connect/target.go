@@ -141,7 +141,7 @@ func strayArgument(cmd *cli.Command) error {
 		return errors.New("an argument belongs to no flag: a server goes after --node, a key after --key, " +
 			"and the start of keys after --prefix")
 	case maybeSecret:
-		return errors.New("an argument belongs to no flag: put quotation marks around a URL with a space, and a command after --")
+		return errors.New("an argument belongs to no flag: put quotation marks around a URL with a space, and a program after --")
 	case !cmd.IsSet("key") && cmd.Name != "list" && cmd.Name != "check":
 		return fmt.Errorf("unexpected argument %q; name the lock with --key", args[0])
 	}

@@ -91,8 +91,8 @@ func showRestart(ctx context.Context, d *state) error {
 		}
 	}
 	d.print("nodes 1, 2 and 3 answer again")
-	d.print("a real Redis would now grant no lock for %v, so that holders can put back keys that it has lost", recovery.Pause)
-	d.print("these embedded nodes do not tell when they have started, so they do not pause")
+	d.print("on a real Redis, new locks would now be delayed for %v, so that holders can re-create lost keys", recovery.Pause)
+	d.print("these embedded nodes do not say when they started, so they have no such delay")
 	locker, err := d.open(distlock.Config{})
 	if err != nil {
 		return err

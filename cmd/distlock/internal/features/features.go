@@ -120,7 +120,7 @@ func (s *session) recoveryRow(ctx context.Context) Row {
 	case given.NoRecovery:
 		return Row{Name: name, Result: NotTried, Detail: "--no-recovery is given"}
 	case given.RestartGuard > 0 || given.FailoverGuard > 0:
-		return Row{Name: name, Result: NotTried, Detail: "a guard is given, which replaces the recovery"}
+		return Row{Name: name, Result: NotTried, Detail: "a guard is given, which replaces lock recovery"}
 	}
 	return s.try(ctx, name, s.plain, tryRecovery)
 }

@@ -97,5 +97,5 @@ func readFailoverGuard(t *trial) verdict {
 		pause = pause.Round(100 * time.Millisecond)
 		return works(fmt.Sprintf("the failover guard has started, and refuses locks for another %v", pause))
 	}
-	return works("the failover guard has recognized the master, and its pause is over")
+	return works("the failover guard has recognized the master, and no longer delays new locks")
 }

@@ -75,11 +75,11 @@ func tryFencing(t *trial) verdict {
 	var last int64
 	for _, l := range []*distlock.Locker{t.a, t.b, t.a} {
 		h := t.acquire(l)
-		t.require(h.FencingToken() > last, "an owner got no larger token than the one before")
+		t.require(h.FencingToken() > last, "a holder got no larger token than the one before")
 		last = h.FencingToken()
 		t.release(h)
 	}
-	return works("each of three owners got a larger token")
+	return works("each of three holders got a larger token")
 }
 
 func tryReplicas(t *trial) verdict {
@@ -215,10 +215,10 @@ func tryInspect(t *trial) verdict {
 	}
 	h := t.acquire(t.a)
 	status := inspect()
-	t.require(status.Locked && status.Token == h.Token() && status.Remaining > 0, "the owner of a lock was not shown")
+	t.require(status.Locked && status.Token == h.Token() && status.Remaining > 0, "the holder of a lock was not shown")
 	t.release(h)
 	t.require(!inspect().Locked, "a released lock was shown as held")
-	return works("a second Locker saw the owner, and then the release")
+	return works("a second Locker saw the holder, and then the release")
 }
 
 // maxScanned is the number of keys on a server up to which List is tried. List reads the names of all of them, a

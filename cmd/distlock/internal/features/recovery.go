@@ -66,12 +66,13 @@ func tryRecovery(t *trial) verdict {
 		t.check(cmp.Or(failure, t.ctx.Err(), distlock.ErrUnavailable))
 	}
 	const lack = "scripts cannot read a run_id and an uptime with INFO"
-	t.require(supporting > 0, lack+", so locks work, but none is restored after a restart or a failover")
+	t.require(supporting > 0, lack+", so locks work, but none is re-created after a restart or a failover")
 	switch {
 	case unsupporting > 0:
 		return verdict{Limited, fmt.Sprintf("on %d of %d nodes, %s, so their restarts go unnoticed", unsupporting, len(t.servers), lack)}
 	case withoutID > 0:
-		return verdict{Limited, "holders notice a new server, but INFO has no replication id, so a promoted master does not pause for them"}
+		return verdict{Limited, "holders notice a new server, but INFO has no replication id, " +
+			"so a promoted master does not delay new locks for them"}
 	case t.hasFinding(finding.LimitedRecovery):
 		return verdict{Limited, "holders notice a restart, but a command that a failover needs is refused: see the findings"}
 	case withoutLastSave > 0:

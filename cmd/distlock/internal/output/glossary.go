@@ -78,7 +78,7 @@ func InnerLogin() string {
 	if os.Getenv("DISTLOCK_TOKEN") == "" {
 		return ""
 	}
-	return "distlock run does not pass its passwords on to its command, so give this call --password-file FILE, " +
+	return "distlock run does not pass its passwords on to its program, so give this call --password-file FILE, " +
 		"or set the variable with the password again in your script"
 }
 

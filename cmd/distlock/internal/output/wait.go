@@ -58,7 +58,7 @@ func ReportWait(
 		holder := heldBy(st)
 		switch {
 		case err != nil:
-			holder = "by another owner"
+			holder = "by someone else"
 		case looksFree(st):
 			return // the wait may be over; the next attempt tells
 		case st.Completed:
@@ -115,13 +115,13 @@ func looksFree(st distlock.Status) bool {
 func heldBy(st distlock.Status) string {
 	switch {
 	case !st.Locked:
-		return "on some servers, but no owner has a majority\ndistlock status shows what each server answers"
+		return "on some servers, but no holder has a majority\ndistlock status shows what each server answers"
 	case st.Readers > 0:
 		return "by " + Count(st.Readers, "reader", "readers")
 	case st.Owner != "":
 		return "by " + Quote(st.Owner)
 	case owner.IsValue(st.Token):
-		return "by an owner without a name, with the token " + st.Token
+		return "by a holder without a name, with the token " + st.Token
 	case st.Remaining == 0:
 		return "by another program, and never expires"
 	default:

@@ -40,7 +40,7 @@ func TestALongWaitNamesTheHolder(t *testing.T) {
 	const id = "22a0bd00-0406-4bd1-a50e-989b2375f64d"
 	for text, st := range map[string]distlock.Status{
 		"web-7\n": {Owner: "web-7", Token: "web-7/" + id},
-		"an owner without a name, with the token " + id: {Token: id},
+		"a holder without a name, with the token " + id: {Token: id},
 		"2 readers":                          {Readers: 2},
 		"another program":                    {Token: "x", Remaining: time.Hour},
 		"another program, and never expires": {Token: "x"},
@@ -63,7 +63,7 @@ func TestALongWaitIsReportedIfNoOwnerHasAMajority(t *testing.T) {
 	votes := []distlock.Vote{{Outcome: distlock.Refused}, {Outcome: distlock.Granted}, {Outcome: distlock.Unreachable}}
 	said := waitFor(t, time.Minute, distlock.ErrHeld, distlock.Status{Votes: votes})
 	require.Len(t, said, 1)
-	require.Contains(t, said[0], "no owner has a majority")
+	require.Contains(t, said[0], "no holder has a majority")
 }
 
 func TestASkippedRunNamesTheOwnerAndTheEndOfThePeriodIfTheyAreKnown(t *testing.T) {

@@ -16,7 +16,7 @@ const (
 	maxBodyBytes = 10 << 10
 )
 
-var errRedirects = fmt.Errorf("the command has answered with %d redirects", maxRedirects)
+var errRedirects = fmt.Errorf("the program has answered with %d redirects", maxRedirects)
 
 // client asks as a kubelet does. It takes no proxy from the environment, and verifies no certificate,
 // because a program's certificate is rarely valid for the address of its probe.
@@ -43,7 +43,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 func ask(ctx context.Context, target *url.URL) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
 	if err != nil {
-		return errors.New("the command's URL is not valid")
+		return errors.New("the program's URL is not valid")
 	}
 	defer client.CloseIdleConnections() // A dial or a TLS handshake would otherwise outlast its request.
 	answer, err := client.Do(request)
@@ -51,14 +51,14 @@ func ask(ctx context.Context, target *url.URL) error {
 		return errRedirects
 	}
 	if err != nil {
-		return errors.New("the command does not answer")
+		return errors.New("the program does not answer")
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode < http.StatusOK || answer.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("the command has answered with the status %d", answer.StatusCode)
+		return fmt.Errorf("the program has answered with the status %d", answer.StatusCode)
 	}
 	if _, err := io.Copy(io.Discard, io.LimitReader(answer.Body, maxBodyBytes)); err != nil {
-		return errors.New("the command does not finish its answer")
+		return errors.New("the program does not finish its answer")
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func TestOnlyACommandThatHasTheLockIsAskedWhetherItIsAlive(t *testing.T) {
 	command.Close()
 	code, text := get("/livez")
 	require.Equal(t, http.StatusServiceUnavailable, code)
-	require.Equal(t, "the command does not answer\n", text)
+	require.Equal(t, "the program does not answer\n", text)
 
 	lose()
 	require.Equal(t, http.StatusOK, status(get("/livez")), "a command that stops within its grace")

@@ -12,8 +12,8 @@ const checkInterval = time.Second
 
 // Limits is the part of the help that says what this system cannot do.
 const Limits = `
-  This system is not tested, and has no such signals: distlock kills the command
-  at once. Processes that the command has started go on without the lock.`
+  This system is not tested, and has no such signals: distlock kills the program
+  at once. Processes that the program has started go on without the lock.`
 
 // system is empty, because there are no process groups.
 type system struct{}

@@ -110,7 +110,7 @@ func (p *process) replaceWatchdog() {
 
 func (p *process) warnOfNoWatchdog(err error) {
 	p.say("warning: cannot start a watchdog process: " + err.Error() +
-		"\nif distlock is killed, the command's process group gets SIGKILL at once, without --grace")
+		"\nif distlock is killed, the program's process group gets SIGKILL at once, without --grace")
 }
 
 // wait waits for all child processes. These are the command, the watchdog, and orphans that

@@ -152,7 +152,7 @@ func startError(name, path string, err error) error {
 		code = exit.NotFound
 	}
 	if line, ok := readFirstLine(path); ok && line.explain(err) != "" {
-		return exit.Errorf(code, "cannot run the command: %s: %s", path, line.explain(err))
+		return exit.Errorf(code, "cannot run the program: %s: %s", path, line.explain(err))
 	}
 	hint := ""
 	if _, statErr := os.Stat(path); statErr != nil && strings.ContainsAny(name, shellSyntax) {
@@ -165,7 +165,7 @@ func startError(name, path string, err error) error {
 	}
 	public = arguments.ReplaceAllString(public, "$1...")
 	text := strings.NewReplacer(strconv.Quote(name), strconv.Quote(public), name, public).Replace(err.Error())
-	return exit.Errorf(code, "cannot run the command: %s%s", text, hint)
+	return exit.Errorf(code, "cannot run the program: %s%s", text, hint)
 }
 
 // arguments matches the part of a command line or an assignment that may have a password, as in "redis-cli -a secret".

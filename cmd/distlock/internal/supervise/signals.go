@@ -110,7 +110,7 @@ func UntilSignal(signals <-chan os.Signal, cancel func()) (stop func() error) {
 	onTerminal := hasTerminal()
 	handle := func(sig os.Signal) {
 		if signaled == nil && endsWait(sig, onTerminal) {
-			signaled = exit.Errorf(exit.Signal+signalNumber(sig), "%v before the command was started", sig)
+			signaled = exit.Errorf(exit.Signal+signalNumber(sig), "%v before the program was started", sig)
 			cancel()
 		}
 	}

@@ -13,8 +13,8 @@ const checkInterval = 20 * time.Millisecond
 
 // Limits is the part of the help that says what this system cannot do.
 const Limits = `
-  On this system, distlock knows only the command's process group, not processes
-  that leave it. If distlock gets SIGKILL, the command keeps running.`
+  On this system, distlock knows only the program's process group, not processes
+  that leave it. If distlock gets SIGKILL, the program keeps running.`
 
 // adoptOrphans does nothing, because the system cannot do it.
 func adoptOrphans() {}

@@ -72,8 +72,8 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 		case sig := <-w.process.stopped:
 			if !w.process.resume(sig) {
 				w.code = cmp.Or(w.code, exit.CannotRun)
-				w.terminate("ending the command: it uses the terminal, which belongs to another job; " +
-					"run distlock in the foreground, or redirect the command's input and output")
+				w.terminate("ending the program: it uses the terminal, which belongs to another job; " +
+					"run distlock in the foreground, or redirect the program's input and output")
 			}
 		case <-done:
 			onLost()
@@ -81,7 +81,7 @@ func (w *watch) untilEnd(handle *distlock.Handle) (lost bool) {
 			w.onTimeout()
 		case <-w.deadline:
 			w.deadline, w.phase = nil, killed
-			w.Say("killing the command: it has not ended within " + w.Grace.String())
+			w.Say("killing the program: it has not ended within " + w.Grace.String())
 			w.expectEnd()
 		case <-w.overdue:
 			w.reportRemaining()
@@ -124,7 +124,7 @@ func (w *watch) watchdogEnded() <-chan struct{} {
 // signal, because a healthy command may close its port as soon as it begins to shut down.
 func (w *watch) onSignal(sig os.Signal) {
 	if sig == syscall.SIGTERM && w.phase == running && w.HasFailed() {
-		w.terminate("ending the command: it fails its liveness probe")
+		w.terminate("ending the program: it fails its liveness probe")
 		return
 	}
 	w.forward(sig, false)
@@ -153,7 +153,7 @@ func (w *watch) forward(sig os.Signal, direct bool) {
 	switch {
 	case mayReload(sig):
 	case again:
-		w.terminate("ending the command after a second signal")
+		w.terminate("ending the program after a second signal")
 	case direct:
 		w.lastFromTerminal = w.lastSignal
 	default:
@@ -168,7 +168,7 @@ func (w *watch) onLost(handle *distlock.Handle) {
 	if HasExpired(handle) {
 		why += "\nto outlast a longer outage or pause, raise --ttl"
 		if ttl := handle.Info().TTL; w.Grace > SafeGrace(ttl) {
-			why += fmt.Sprintf("\nanother owner may start %v after the end of the lease, before --grace is over: "+
+			why += fmt.Sprintf("\nanother holder may start %v after the end of the lease, before --grace is over: "+
 				"for all of it, set --ttl %v", SafeGrace(ttl), 3*w.Grace)
 		}
 		why += w.LongerTTL
@@ -177,14 +177,14 @@ func (w *watch) onLost(handle *distlock.Handle) {
 		w.Say(why)
 		return
 	}
-	w.terminate(why + "\nending the command")
+	w.terminate(why + "\nending the program")
 }
 
 // onTimeout ends the command. The run has failed even if the command handles SIGTERM and exits with 0.
 func (w *watch) onTimeout() {
 	w.code = cmp.Or(w.code, exit.TimedOut)
 	w.Say(fmt.Sprintf("--timeout %v is over", w.Timeout))
-	w.terminate("ending the command")
+	w.terminate("ending the program")
 }
 
 // onExit is called when the command itself has ended.
@@ -270,7 +270,7 @@ func (w *watch) reportRemaining() {
 		advice = "SIGKILL has not ended them: look for a disk or a network file system that hangs, or end them as root"
 	default:
 	}
-	w.Say("still waiting for processes of the command: " + strings.Join(names, ", ") + "\n" + advice)
+	w.Say("still waiting for processes of the program: " + strings.Join(names, ", ") + "\n" + advice)
 }
 
 // reportForbidden reports once that a process ignores distlock, because it runs as another user.
@@ -294,6 +294,6 @@ func (w *watch) checkStopped() {
 	case w.stoppedSince.IsZero():
 		w.stoppedSince = time.Now()
 	case time.Since(w.stoppedSince) >= w.TTL:
-		w.terminate(fmt.Sprintf("ending the command: it has been stopped for %v and would keep the lock", w.TTL))
+		w.terminate(fmt.Sprintf("ending the program: it has been stopped for %v and would keep the lock", w.TTL))
 	}
 }

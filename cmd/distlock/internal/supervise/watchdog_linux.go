@@ -246,7 +246,7 @@ func endOrphans(grace time.Duration) {
 	signalAll(syscall.SIGCONT, none)
 	say, flush := output.InBackground(os.Stderr)
 	defer flush()
-	say("distlock was killed: ending the command")
+	say("distlock was killed: ending the program")
 	const interval = 50 * time.Millisecond
 	for end := time.Now().Add(grace); len(orphans(none)) > 0; time.Sleep(interval) {
 		if time.Now().After(end) {
