@@ -92,7 +92,7 @@ func TestTheScenarioFailoverFindsARecoveryThatIsMissing(t *testing.T) {
 	})
 	s := failoverOutcome(t, o)
 	require.Equal(t, report.Broken, s.Outcome, "%+v", s)
-	require.Contains(t, s.Result, "granted during the pause")
+	require.Contains(t, s.Result, "granted during a new server's delay")
 }
 
 func TestAFailoverOfARealServerPromotesAReplicaWithTheDataAtTheLastRemember(t *testing.T) {

@@ -95,7 +95,7 @@ func (a *auditor) violations(faults []history.Injection, until time.Duration) (a
 		}
 		all = append(all, history.Violation{
 			Invariant: invariant.EndsBeforeKeys, Key: s.Key, At: s.at, Clients: []string{s.Name},
-			Text: fmt.Sprintf("%s holds %s (token %s) until %v, with its grace, but the key is missing or expires earlier on %s",
+			Text: fmt.Sprintf("%s holds %s (token %s) until %v, with its grace period, but the key is missing or expires earlier on %s",
 				s.Name, s.Key, s.Owner, phrase.Time(s.Until), strings.Join(s.lacking, ", ")),
 		})
 	}

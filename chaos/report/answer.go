@@ -249,7 +249,7 @@ func (r *Report) lostIf(event deployment.Event) string {
 	case slices.Contains(r.Departures, "NoRecovery"), r.FailoverGuard > 0, r.Guard > 0:
 		return "" // A guard replaces the recovery, even where it does not suffice.
 	case r.Layer == "servers": // They may not support the recovery.
-		return " that its holder does not restore in time"
+		return " that its holder does not re-create in time"
 	case event == deployment.Failover: // Such a holder is partitioned, or stays with the old master.
 		return fmt.Sprintf(" unless its holder reconnects in %v", recovery.PromotionPause)
 	}

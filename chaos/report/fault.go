@@ -19,7 +19,7 @@ func (r *Report) imitation(kind history.Row) string {
 // faultName returns the name of a kind of fault.
 func (r *Report) faultName(kind history.Row) string {
 	if r.imitation(kind) != "" {
-		return kind.String() + " (imitated)"
+		return kind.String() + " (emulated)"
 	}
 	return kind.String()
 }
@@ -61,7 +61,7 @@ func (r *Report) retelling() func(text string) string {
 	for _, in := range r.records().Injections {
 		evicts := in.Row == history.KeysLost && strings.HasPrefix(in.Fault, "eviction") // by DEL, on every layer
 		if in.Fault != "" && (evicts || r.imitation(in.Row) != "") {
-			pairs = append(pairs, in.Fault, "imitated "+in.Fault)
+			pairs = append(pairs, in.Fault, "emulated "+in.Fault)
 		}
 	}
 	mark := strings.NewReplacer(pairs...)

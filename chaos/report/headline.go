@@ -36,9 +36,9 @@ func (r *Report) headline() headline {
 	}
 	switch {
 	case slices.ContainsFunc(unsafeIn, isEventOfRedis):
-		h.Heading = "Known limits: these faults can give a lock two holders, or repeat a job of Once."
+		h.Heading = "Known limitations: these faults can cause two holders, or repeat a job of Once."
 	case slices.ContainsFunc(h.Answers, func(a answer) bool { return len(a.Risks) > 0 }):
-		h.Heading = "What remains, and what to do about it:"
+		h.Heading = "Known limitations, and what to do about them:"
 	}
 	h.Notes = r.notes(h.Answers)
 	switch conclusion {
@@ -149,7 +149,7 @@ func (r *Report) conditions() []fact {
 		all = append(all, fact{"ended early", phrase.Printable(r.Stopped)})
 	}
 	if r.Layer == "servers" && len(r.rows()) > 0 {
-		gap := "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were imitated"
+		gap := "real restarts and failovers, which may lose locks. Crashes, hangs and clock jumps were emulated"
 		switch r.Topology {
 		case Sentinel:
 			gap += ". Only the connections to the master had faults, not those to the Sentinels"

@@ -213,13 +213,13 @@ func (r *Report) pageLimits() (can, cannot []string) {
 	switch r.Layer {
 	case "embedded":
 		cannot = append(cannot, "How real servers, disks and networks behave. "+
-			"The nodes were miniredis servers in the clients' process, and replication was imitated.")
+			"The nodes were miniredis servers in the clients' process, and replication was emulated.")
 	case "processes":
 		cannot = append(cannot, "How separate machines behave. "+
 			"All processes ran on one machine, and clock faults changed the expiry of keys.")
 	case "servers":
 		cannot = append(cannot, "How your servers fail. None was stopped, restarted or reconfigured: "+
-			"proxies imitated crashes, hangs and errors, and clock faults changed the expiry of keys.")
+			"proxies emulated crashes, hangs and errors, and clock faults changed the expiry of keys.")
 	case "simulation":
 		cannot = append(cannot, "How real servers, threads and networks behave. All but the library was simulated in virtual time.")
 	}

@@ -141,7 +141,7 @@ func TestTheHeadlineAgreesWithTheConclusionAndTheSummarySpeaksForTheSettings(t *
 		"servers that defeat the guard": {servers(0, 0, "locks"), report.Safe, "your servers need a setting, or they can lose a lock"},
 		"servers with replicas and the recovery": {
 			func(r *report.Report) { r.Layer, r.Replicas, r.Guard = "servers", 1, 0 },
-			report.Safe, "a failover can lose a lock that its holder does not restore in time",
+			report.Safe, "a failover can lose a lock that its holder does not re-create in time",
 		},
 		"servers with replicas that hide their persistence": {
 			func(r *report.Report) { servers(2, 2, "")(r); r.Scenarios[restart].Outcome = report.NotRun }, report.Safe, open,
@@ -231,7 +231,7 @@ Passed: No bug was found in 19 scenarios and 6 random faults, with the default
 Survived: dead and hung nodes, outages, network splits, lost and late replies,
   killed and cut-off holders, a rolling restart of a quorum (12 of 1200 calls
   failed), and a restart or a failover if the holder reconnects in time.
-Known limits: these faults can give a lock two holders, or repeat a job of Once.
+Known limitations: these faults can cause two holders, or repeat a job of Once.
 One Redis: a restart can lose a lock unless its holder reconnects in 2s
   fix: turn on AOF persistence
 One replica: a failover can lose a lock unless its holder reconnects in 4s
@@ -382,7 +382,7 @@ func TestTheReportClaimsNoFaultThatWasImitated(t *testing.T) {
 		r.Verdict.Violations = []history.Violation{{Invariant: "I1", Text: "after crash of node 1"}}
 		page := pageOf(t, r)
 		for _, shown := range []string{textOf(t, r), section(t, page, "violations"), fmt.Sprint(timelineOf(t, page).Texts)} {
-			require.Equal(t, imitated, strings.Contains(shown, "imitated crash of n1"), shown)
+			require.Equal(t, imitated, strings.Contains(shown, "emulated crash of n1"), shown)
 		}
 		require.Equal(t, imitated, strings.Contains(section(t, page, "matrix"), "the server keeps running"))
 		require.Equal(t, !imitated, strings.Contains(page, "killed, restarted"))

@@ -60,7 +60,7 @@ Seed 42. To repeat: distlock chaos --seed 42
 Passed: No bug was found in 2 random faults, with the default Config except for
   TTL 800ms, RestartGuard 1s.
 A quorum of 3: safe for locks with RestartGuard, not for Once
-What remains, and what to do about it:
+Known limitations, and what to do about them:
 A quorum of 3: a restart without data can repeat a job of Once
   fix: turn on AOF persistence on each master
 For AOF, set appendonly to yes and appendfsync to always with CONFIG SET, and

@@ -91,7 +91,7 @@ func (c *checker) checkGraces() {
 				}
 				if b != a && a.excludes(b) && c.excuse(a, b) == nil {
 					c.violated(invariant.EndsBeforeKeys, k.key, b.acquire.End, []*history.Op{a.acquire, b.acquire},
-						"%s got %s at %v; the lease of %s had ended at %v, and its grace lasted until %v",
+						"%s got %s at %v; the lease of %s had ended at %v, and its grace period lasted until %v",
 						actorName(b.acquire), k.key, formatTime(b.acquire.End), actorName(a.acquire), formatTime(from), formatTime(to))
 				}
 			}

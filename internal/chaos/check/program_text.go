@@ -69,7 +69,8 @@ func (v *verifier) warnOfShortWork() string {
 		return ""
 	}
 	return fmt.Sprintf("chaos: this run could not test whether the work stops when its lease is lost, so it would pass work "+
-		"that ignores the end of its context, or passes on the outer one. To test that, let the work last two TTLs (%v)\n", 2*v.firstTTL)
+		"that ignores the cancellation of its context, or passes on the outer one. "+
+		"To test that, let the work last two TTLs (%v)\n", 2*v.firstTTL)
 }
 
 // stopSlack is how long the goroutine of a lease without a grace may need to notice that its context has ended.

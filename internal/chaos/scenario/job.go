@@ -199,7 +199,7 @@ func (j *job) takesOver(last *distlock.Handle, grace time.Duration) {
 	if by := last.ValidUntil().Sub(j.startedAt); by > 0 {
 		s.violated(invariant.OneHolder, "%s its holder's lease ended", early(by))
 	} else if by += grace; by > 0 {
-		s.violated(invariant.EndsBeforeKeys, "%s its holder's grace ended", early(by))
+		s.violated(invariant.EndsBeforeKeys, "%s its holder's grace period ended", early(by))
 	}
 }
 

@@ -192,7 +192,7 @@ func (a *actor) getsNothingConfirmed(held map[string]*distlock.Handle) {
 		"a permit":                  acquire("late permit", distlock.WithPermits(2)),
 		"an extension":              func(ctx context.Context) error { return held["extended"].Extend(ctx, longer) },
 		"the extension of a reader": func(ctx context.Context) error { return held["shared"].Extend(ctx, longer) },
-		"a success":                 func(ctx context.Context) error { return held["completed"].Complete(ctx, longer) },
+		"a completion record":       func(ctx context.Context) error { return held["completed"].Complete(ctx, longer) },
 		"Resume": func(ctx context.Context) error {
 			_, err := a.Resume(ctx, info, distlock.WithTTL(longer))
 			return err

@@ -23,7 +23,7 @@ func (s *stage) guardedFailover() {
 	s.cfg.RestartGuard, s.cfg.MinReplicas = 0, s.setup.MinReplicas
 	s.startReplicated(1 + 2*s.cfg.MinReplicas)
 	s.cfg.NoRecovery = true // The guard replaces it for the others, and its pause would outlast the lease.
-	careless := s.enter("a rival without the guard", onlyNewMaster, 0)
+	careless := s.enter("a rival without FailoverGuard", onlyNewMaster, 0)
 	s.cfg.FailoverGuard, s.cfg.NoRecovery = guard, s.setup.Config.NoRecovery
 	holder, rival := s.enter("holder", onlyOldMaster, 0), s.enter("rival", onlyNewMaster, 0)
 	holder.meetsGuardOfFirstUse(guard)
@@ -83,9 +83,9 @@ func (a *actor) meetsGuardOfFirstUse(guard time.Duration) {
 		claims = slices.Insert(claims, 0, hasty)
 	}
 	if !s.awaitEndOfGuard(began, guard, claims...) {
-		s.miss("the guard of the first use did not end")
+		s.miss("the failover guard did not end after its first use")
 	}
-	s.step("the guard of the first use is over")
+	s.step("the failover guard of the first use is over")
 }
 
 func hasAbstained(v distlock.Vote) bool { return v.Outcome == distlock.Abstained }

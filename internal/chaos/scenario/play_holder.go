@@ -82,7 +82,7 @@ func holderCutOff(s *stage) {
 	}
 	checkSignals()
 	s.conclude(report.Passed, fmt.Sprintf("the holder was told to stop %v before the next one started", phrase.Duration(margin)),
-		"that is the default grace at this TTL; if work needs longer to stop, set Config.Grace")
+		"that is the default grace period at this TTL; if work needs longer to stop, set Config.Grace")
 }
 
 // signalLead is how long before its end a lease may be over for its holder: see Handle.Done.

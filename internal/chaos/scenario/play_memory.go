@@ -161,7 +161,7 @@ func (a *actor) renewalFindsLost(key string) {
 	}
 	for i := range s.n {
 		if s.has(i, h) {
-			s.miss("a renewal put %q back while it was being deleted", key)
+			s.miss("a renewal re-created %q while it was being deleted", key)
 		}
 	}
 	s.violated(invariant.SafeExtension, "renewals kept the lease on %q, whose key was deleted", key)
@@ -176,11 +176,11 @@ func extension(s *stage) {
 	holder.extend(h, s.ttl)
 	end := h.ValidUntil()
 	if time.Until(end) > s.ttl-s.drift(s.ttl)-grace {
-		s.violated(invariant.EndsBeforeKeys, "the lease leaves no allowance for drift and its grace")
+		s.violated(invariant.EndsBeforeKeys, "the lease leaves no allowance for drift and its grace period")
 	}
 	if holder.extend(h, s.ttl/2); h.ValidUntil().Before(end) {
 		s.violated(invariant.SafeExtension, "a short extension shortened the lease")
 	}
 	s.checkKeys(invariant.EndsBeforeKeys, h, grace)
-	s.pass("the keys outlasted the lease and its grace")
+	s.pass("the keys outlasted the lease and its grace period")
 }

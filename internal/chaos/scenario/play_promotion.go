@@ -38,20 +38,21 @@ func (s *stage) failoverWithRecovery() {
 		s.checkRestored(onlyNewMaster, h)
 	}
 	if left := s.left(newMaster, s.keyOf(extended), extended.Token()); time.Now().Add(left).Before(extended.ValidUntil()) {
-		s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not put back the term of %q", extended.Key())
+		s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not re-create %q with its extended TTL", extended.Key())
 	}
-	s.step("holder has put back its keys and their terms, and no rival got them")
+	s.step("holder has re-created its keys with their TTLs, and no rival got them")
 
 	second := grants[stranded.Key()]
 	if second == nil {
 		s.miss("no rival got the lock that the new master lacked")
 	}
 	s.stillHeld(stranded)
-	s.step("a rival gets %q after the pause, so it has two holders", stranded.Key())
+	s.step("a rival gets %q after the delay of new locks, so it has two holders", stranded.Key())
 	s.fence(stranded, second.Handle)
 	absent.moveTo(newMaster)
 	if !s.await(recovery.PromotionPause+s.patience(), func() bool { return !stranded.IsHeld() }) {
-		s.late(invariant.TimelySignal, s.patience(), "a holder that reached the new master after the pause was not told of its loss")
+		s.late(invariant.TimelySignal, s.patience(),
+			"a holder that reached the new master after the delay of new locks was not told of its loss")
 	}
 	s.step("absent holder reaches the new master, and is told that it has lost the lock")
 	s.needsReplicas(fmt.Sprintf("%s, but two holders at once if it does not reach the new master in %v",

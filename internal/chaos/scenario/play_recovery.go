@@ -34,7 +34,7 @@ func (s *stage) restartWithRecovery() {
 	absent.awaitKeys(stranded)
 	absent.awaitKeys(absent.take(wantedByReaders))
 	absent.trouble(proxy.Faults{Refuse: true})
-	s.step("absent holder is cut off")
+	s.step("absent holder is partitioned")
 
 	if s.pivot().len() < s.quorum {
 		if s.contestAfterRestart(s.pivot(), rivals, kept, stranded) != nil {
@@ -54,19 +54,19 @@ func (s *stage) restartWithRecovery() {
 		s.miss("no rival got the lock that the nodes had lost")
 	}
 	s.stillHeld(stranded)
-	s.step("a rival gets %q after the pause, so it has two holders", stranded.Key())
+	s.step("a rival gets %q after the delay of new locks, so it has two holders", stranded.Key())
 	s.fence(stranded, second)
 
 	absent.trouble(proxy.Faults{})
 	if !s.await(recovery.Pause+s.patience(), func() bool { return !stranded.IsHeld() }) {
-		s.late(invariant.TimelySignal, s.patience(), "a holder that came back after the pause was not told of its loss")
+		s.late(invariant.TimelySignal, s.patience(), "a holder that came back after the delay of new locks was not told of its loss")
 	}
 	s.step("absent holder is back, and is told that it has lost the lock")
 	s.awaitAge(recovery.Pause)
 	for _, h := range hazards {
 		h.check()
 	}
-	s.needsGuard(fmt.Sprintf("%s, but two holders at once if it is cut off for %v", phrase.KeptItsLock, recovery.Pause))
+	s.needsGuard(fmt.Sprintf("%s, but two holders at once if it is partitioned for %v", phrase.KeptItsLock, recovery.Pause))
 }
 
 // wantedByReaders is a second key of the holder that is cut off.
@@ -83,7 +83,7 @@ func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded 
 		s.late(invariant.OneHolder, recovery.WatchInterval, "a holder that reached its nodes has lost its lock in the restart")
 	}
 	s.checkRestored(nodes, kept)
-	s.step("holder has put %q back, and no rival got it", kept.Key())
+	s.step("holder has re-created %q, and no rival got it", kept.Key())
 	if g := grants[stranded.Key()]; g != nil {
 		return g.Handle
 	}
@@ -94,7 +94,7 @@ func (s *stage) contestAfterRestart(nodes span, rivals []*actor, kept, stranded 
 func (s *stage) checkPause(after time.Time, pause time.Duration, grants map[string]*grant) {
 	for _, g := range grants {
 		if g.at.Sub(after) < pause-tolerance(pause) {
-			s.violated(invariant.OneHolder, "two holders at once: %q was granted during the pause of a new server", g.Key())
+			s.violated(invariant.OneHolder, "two holders at once: %q was granted during a new server's delay of new locks", g.Key())
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (s *stage) checkRestored(nodes span, h *distlock.Handle) {
 	}
 	for i := range nodes.all {
 		if !s.has(i, h) {
-			s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not put %q back on node %d", h.Key(), i)
+			s.late(invariant.EndsBeforeKeys, recovery.WatchInterval, "the holder did not re-create %q on node %d", h.Key(), i)
 		}
 	}
 }

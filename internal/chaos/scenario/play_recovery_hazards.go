@@ -22,7 +22,7 @@ func (s *stage) deadConnections() hazard {
 		begin: func() { holder.trouble(proxy.Faults{HalfOpen: true}) },
 		check: func() {
 			s.checkRestored(s.low(), h)
-			s.step("%s has put %q back", holder.name, h.Key())
+			s.step("%s has re-created %q", holder.name, h.Key())
 		},
 	}
 }
@@ -40,9 +40,9 @@ func (s *stage) formerHolder() hazard {
 		check: func() {
 			s.checkRestored(s.low(), second)
 			if !s.await(recovery.WatchInterval+s.patience(), func() bool { return !first.IsHeld() }) {
-				s.late(invariant.TimelySignal, s.patience(), "a holder whose restored key was replaced was not told of its loss")
+				s.late(invariant.TimelySignal, s.patience(), "a holder whose re-created key was replaced was not told of its loss")
 			}
-			s.step("%s has put %q back, and %s is told that it has lost it", later.name, second.Key(), former.name)
+			s.step("%s has re-created %q, and %s is told that it has lost it", later.name, second.Key(), former.name)
 		},
 	}
 }
@@ -84,7 +84,7 @@ func (s *stage) lateNetwork() hazard {
 			rival.trouble(proxy.Faults{})
 			// Its first calls may still fail because of the outage.
 			s.checkPause(back, recovery.Pause, s.askUntil(back.Add(recovery.Pause), []*actor{rival}, wish{key: "late"}))
-			s.step("%s reaches the nodes after their pause, and sits out one of its own", rival.name)
+			s.step("%s reaches the nodes after their delay of new locks, and waits for a delay of its own", rival.name)
 		},
 	}
 }

@@ -189,7 +189,7 @@ func TestWithTheRecoveryOnlyAHolderThatIsCutOffOverlapsAfterARestart(t *testing.
 			t.Parallel()
 			setup := setupOf(t, chaos.StartEmbedded, nodes, cfg)
 			r := requireOutcomes(t, setup, map[string]report.Outcome{name: report.NeedsSetting})[name]
-			require.Contains(t, r.Result, "the holder kept its lock, but two holders at once if it is cut off for 2s")
+			require.Contains(t, r.Result, "the holder kept its lock, but two holders at once if it is partitioned for 2s")
 
 			setup.Dial = withConfig(func(c *distlock.Config) { c.NoRecovery = true }) // the bug
 			r = requireOutcomes(t, setup, map[string]report.Outcome{name: report.Broken})[name]

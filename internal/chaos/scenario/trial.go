@@ -184,7 +184,7 @@ func (t *trial) giveUp(inTheWay *holding, f *fault) {
 		t.release(inTheWay)
 	}
 	if !t.await(settling, func() bool { return isClosed(t.job.returned) }) {
-		t.late(invariant.BoundedCalls, settling, "%s did not return when its context had ended", t.call.name)
+		t.late(invariant.BoundedCalls, settling, "%s did not return when its context was cancelled", t.call.name)
 	}
 	f.lift()
 	t.completed = t.call.period > 0 && isClosed(t.job.started)

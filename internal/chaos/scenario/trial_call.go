@@ -55,7 +55,7 @@ func (x terms) options() []distlock.Option {
 }
 
 func (x terms) String() string {
-	return fmt.Sprint("TTL ", x.ttl, onlyIf(x.grace > 0, fmt.Sprint(", grace ", x.grace.Round(time.Millisecond))),
+	return fmt.Sprint("TTL ", x.ttl, onlyIf(x.grace > 0, fmt.Sprint(", grace period ", x.grace.Round(time.Millisecond))),
 		onlyIf(x.permits > 1, fmt.Sprintf(", %d permits", x.permits)), onlyIf(x.shared, ", shared"))
 }
 

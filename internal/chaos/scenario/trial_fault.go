@@ -55,7 +55,7 @@ func (t *trial) drawSomeNodes() nodeSet {
 type effect string
 
 const (
-	loseRequests effect = "requests are cut off, and may arrive later"
+	loseRequests effect = "requests are held up by a partition, and may arrive later"
 	loseReplies  effect = "replies are lost"
 	refuse       effect = "requests get an error"
 	slowRequests effect = "requests are delayed"
@@ -231,7 +231,7 @@ func (t *trial) deliverCopies() {
 		nodes |= 1 << r.node
 	}
 	if nodes != 0 {
-		t.step("the requests that were cut off arrive at %v", nodes)
+		t.step("the requests that the partition held up arrive at %v", nodes)
 	}
 }
 

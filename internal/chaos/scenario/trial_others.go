@@ -86,7 +86,7 @@ func (t *trial) leavesTheQueue(key string) {
 	t.sleep(30 * time.Millisecond)
 	j.cancel()
 	if !t.await(settling, func() bool { return isClosed(j.returned) }) {
-		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context had ended")
+		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context was cancelled")
 	}
 	if isClosed(j.started) && t.isIntact() {
 		t.violated(invariant.OneHolder, "Do ran its work although %q was held", key)

@@ -154,7 +154,7 @@ func (t *trial) auditForeign() {
 		left := t.left(k.node, k.key, k.value)
 		if time.Now().Add(left+tolerance).Before(k.earliest) || before.Add(left-tolerance).After(k.latest) {
 			t.violated(invariant.SafeRelease,
-				"the key of another owner on node %d was changed: it has %v left", k.node, phrase.Duration(left))
+				"the key of another holder on node %d was changed: it has %v left", k.node, phrase.Duration(left))
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (t *trial) cancelInFlight(w *turn, granted <-chan *turn) {
 	t.await(t.cfg.MaxRetryDelay, func() bool { return len(granted) > 0 })
 	w.by.setFate(nil)
 	if w.cancel(); !t.await(settling, func() bool { return len(granted) > 0 }) {
-		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context had ended")
+		t.late(invariant.BoundedCalls, settling, "a waiter did not return when its context was cancelled")
 	}
 }
 
