@@ -179,9 +179,16 @@ func (w *world) periodStart(s *run) time.Duration {
 	return s.locked
 }
 
-// countsUntil returns the latest end of the period of a success.
+// countsUntil returns the latest end of the period of a success. Only a duration goes over the wire, so a record lasts longer by
+// the time that it took to write. The same goes for a lease without a run, under which a Locker has written a lost record again.
 func (w *world) countsUntil(s *run) time.Duration {
-	return s.locked + s.period + (w.tokens[s.token].recorded - s.ended) + 2*ms
+	var rewriting time.Duration
+	for name, t := range w.tokens {
+		if t.recorded > s.ended && !slices.ContainsFunc(w.runs, func(r *run) bool { return r.token == name }) {
+			rewriting += t.recorded - t.granted
+		}
+	}
+	return s.locked + s.period + (w.tokens[s.token].recorded - s.ended) + rewriting + 2*ms
 }
 
 // Rule 4, no run skipped: a call skips the job only for a success that counted at some moment of that call,

@@ -143,6 +143,7 @@ func TestKnownPairs(t *testing.T) {
 		"sentinels-after-close":       "1:lagging-replica-promoted,4:replica-comes-over-late",
 		"outage-once":                 "0:shutdown-after-the-reply,6:short-loading",
 		"once":                        "12:restart-empty,18:key-taken-by-a-rival",
+		"success-and-a-restart":       "4:snapshot-without-the-last-grant,44:process-stalls",
 		"once-after-a-failure":        "13:restart-empty,18:failover-to-replica-0",
 	} {
 		t.Run(name, func(t *testing.T) {
