@@ -10,7 +10,7 @@ import (
 func TestACellHasEachHarmAndHidesNoOverlap(t *testing.T) {
 	for want, o := range map[string]outcome{
 		"no harm":                       {twoOwners: -time.Second, noLock: time.Second},
-		"**two holders for 0.1 s**":      {twoOwners: time.Microsecond},
+		"**two holders for 0.1 s**":     {twoOwners: time.Microsecond},
 		"**stale write**, false error":  {staleWrite: true, falseError: true},
 		"failed call, blocked for 30 s": {failedCall: true, noLock: 29600 * time.Millisecond},
 		"work cancelled":                {workCancelled: true},

@@ -97,7 +97,8 @@ type Report struct {
 	ClocksDiffer bool `json:"clocksDiffer,omitempty"` // those of the clients, during the random faults
 
 	// Others are the further deployments that the run has tested. Their histories have only the faults. Their
-	// violations are also in Verdict, and their doubts count for Conclusion.
+	// violations are also in Verdict, and their doubts count for Conclusion. In a default run, the report itself is
+	// that of the five nodes, and its scenario failover stands for the master with a replica.
 	Others []Report `json:"others,omitempty"`
 
 	// Scenarios ran before the random faults, on keys and proxies of their own. Their violations are in

@@ -66,7 +66,7 @@ func outerLeases(key string, permits int) (outer []outerLease) {
 
 // isNested reports whether an outer run holds one of j.outer. A lease counts if a server has it, and
 // the servers that surely lack it are no majority. isNested forgets the other leases, unless silent
-// servers may have them.
+// servers may have them. A lease that --keep has left counts too, for as long as the servers have it.
 func (j *job) isNested(ctx context.Context) bool {
 	for _, lease := range slices.Clone(j.outer) {
 		holding, lacking := 0, 0

@@ -61,8 +61,8 @@
 //     not apply min-replicas-to-write to locks.
 //   - Redis Cloud, Redis Software and Azure Managed Redis reject the INFO that both guards and lock
 //     recovery need. On a server without WAIT, MinReplicas makes every lock fail.
-//   - Dragonfly has no run_id, and no WAIT before July 2026. In 1.11.0 an extended lock never
-//     expires. While it is full, readers cannot renew, and Once records no success.
+//   - Dragonfly has no run_id before 2.2, and no WAIT before July 2026. In 1.11.0 an extended lock
+//     never expires. While it is full, readers cannot renew, and Once records no success.
 //   - On Kvrocks and Garnet, another library's SET NX replaces the key of readers. Without
 //     LuaTransactionMode, Garnet's scripts are not atomic.
 //   - ElastiCache Serverless always evicts with volatile-lru, has no WAIT, and reports 0 as its

@@ -18,7 +18,9 @@ import "time"
 //
 // With a TTL below 350 ms, a request may wait for up to 175 ms. The attempts that MaxRetries counts
 // share their time: see [Limit]. An attempt that fails at once, as on a refused connection, uses up
-// a retry but none of that time.
+// a retry but none of that time. An attempt that hangs uses up no retries of the callers that wait
+// behind it. A late answer to an automatic renewal counts if it arrives within the lease and the
+// client's ReadTimeout.
 //
 // Replicas get NodeTimeout, or else half of the majority timeout that the call has left, and at
 // most two seconds. For an automatic renewal they get at least a third of the TTL, from one to

@@ -37,7 +37,8 @@
 //     depends.
 //   - A copy is one sending of a request. A request gets one result, however many copies it has.
 //   - A login is the handshake of a new connection.
-//   - The patience of a request is the MajorityTimeout of the other packages.
+//   - The patience of a request is how long its caller waits for a majority, at most half of the
+//     rest of its lease. Other packages call it MajorityTimeout.
 //   - A stall is a time in which a server answers on no connection.
 //   - A server is silent from an overdue or failed request until its next answer: see package
 //     health. Callers wait less for a silent server, and a call whose deadline passes there gets

@@ -1,5 +1,25 @@
 // Package diagnose implements Locker.Check for Redis. It finds the servers behind each node, takes a
 // lock on each of them, and reads their settings. Whatever it cannot reach or read is a finding.
+//
+// # Limits
+//
+// Check has these limits:
+//
+//   - It tells servers apart by run_id. If a server reports none, two of its databases under
+//     different addresses look like two servers.
+//   - A hook that renames keys may route the trial lock of one master to another.
+//   - It connects to a replica with the client's credentials and TLS settings, but without its
+//     hooks. Behind Sentinel, only the command can use the client's Dialer. It does not try a
+//     replica whose address is on another kind of network than the master's, as behind a forwarded
+//     port.
+//   - Replicas get 1 to 1.5 s to confirm the trial lock, and at most half of the client's read
+//     timeout.
+//   - It accepts clocks that differ by TTL × DriftFactor, from 0.1 to 1 s, plus half of both round
+//     trips.
+//   - It accepts a Sentinel client whose ReadTimeout is at most two seconds or NodeTimeout, if
+//     DialTimeout is more than twice as long.
+//   - A server that fails during the check may keep a fencing counter or {key}:success until that
+//     key expires.
 package diagnose
 
 import (

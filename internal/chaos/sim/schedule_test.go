@@ -57,7 +57,7 @@ func requireRisingTokens(t *testing.T, r *sim.Result) {
 }
 
 // mayFall reports whether DESIGN.md allows later a token that is not above that of earlier: a
-// node has lost the counter between the two grants, and two or more clocks are wrong. The manual's other
+// node has lost the counter between the two grants, and two or more clocks are wrong. Its other
 // cases do not occur in a schedule. No counter expires, a lone node keeps its data, and the restart guard
 // is longer than two seconds.
 func mayFall(faults []history.Injection, earlier, later history.Op) bool {

@@ -6,5 +6,5 @@
 // All of them need real servers, and so the tag integration. Situations whose subject is a time limit
 // are in package timeouts.
 //
-// A test for a new situation must fail before its fix.
+// A test for a new situation must fail before its fix. Name its file for what the user sees.
 package situations
