@@ -26,7 +26,7 @@ func (r *Report) survived() string {
 	add("%s", "majority-down", "outages")
 	add("%s", "network-split", "network splits")
 	add("%s replies", "replies-lost", "lost", "replies-late", "late")
-	add("%s holders", "holder-killed", "killed", "holder-cut-off", "cut-off")
+	add("%s holders", "holder-killed", "killed", "holder-cut-off", "partitioned")
 	failedCalls, _, _ := strings.Cut(r.scenario(rollingRestart).Result, ",")
 	add("a rolling restart of a quorum (%s)", rollingRestart, failedCalls)
 	add("%s", restartWithoutData, "the restart of a master without replicas")
