@@ -20,7 +20,7 @@ import (
 // A failoverGuard keeps a new master from granting locks until the leases that it may have lost are over. The
 // server decides by a marker that all processes share, so this process keeps no state: see lib/failover.lua.
 //
-// design/failover.md has the rule and its proof. These are the finer points:
+// design/guards.md has the rule and its proof. These are the finer points:
 //
 //   - A process with a longer guard stores that guard only if it asks before the stored one is
 //     over. Later it waits alone, or one process could stop the locks of all others at any time. A

@@ -1,5 +1,5 @@
 -- The failover guard. It ends the script until this server has been the master of a majority, without a loss of
--- data, for the time of the guard. All leases that it may lack are over by then: see design/failover.md.
+-- data, for the time of the guard. All leases that it may lack are over by then: see design/guards.md.
 --
 -- The marker is the last of KEYS, and is removed from there. guard is in ms, and negated for a trial lock. needed is MinReplicas.
 --

@@ -6,7 +6,7 @@ const (
 	situations     = "./internal/test/situations "
 )
 
-// inFailoverGuard has a bug for each step of the rule in design/failover.md.
+// inFailoverGuard has a bug for each step of the rule in design/guards.md.
 var inFailoverGuard = []Mutant{
 	{
 		Name: "failover-guard-ignored", Breaks: "I1, one holder",
