@@ -167,19 +167,23 @@ func TestAWaiterForgetsAHolderThatHasASuccessor(t *testing.T) {
 }
 
 func TestARunThatHasLostItsLeaseDoesNotEraseTheMemoryOfAnotherSuccess(t *testing.T) {
-	onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
-		l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
-		require.ErrorIs(t, second(l.Once(background, "job", time.Hour, func(ctx context.Context) error {
-			onAll(servers, "DEL", "job")
-			<-ctx.Done()
-			return second(l.Once(background, "job", time.Hour, nothing))
-		})), distlock.ErrLost)
-		time.Sleep(time.Minute)
-		restartAll(servers...)
-		ran, err := l.Once(background, "job", time.Hour, nothing)
-		require.NoError(t, err)
-		require.False(t, ran)
-	})
+	for name, rest := range map[string]time.Duration{"its completion finds the loss": 0, "a renewal finds it": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			onOneAndThree(t, func(t *testing.T, servers []*redistest.Server) {
+				l := newLocker(t, distlock.Config{}, redistest.Clients(servers)...)
+				require.ErrorIs(t, second(l.Once(background, "job", time.Hour, func(context.Context) error {
+					onAll(servers, "DEL", "job")
+					defer time.Sleep(rest)
+					return second(l.Once(background, "job", time.Hour, nothing))
+				})), distlock.ErrLost)
+				time.Sleep(time.Minute)
+				restartAll(servers...)
+				ran, err := l.Once(background, "job", time.Hour, nothing)
+				require.NoError(t, err)
+				require.False(t, ran)
+			})
+		})
+	}
 }
 
 func TestADeletedRecordOfALongerPeriodStaysDeleted(t *testing.T) {
