@@ -32,7 +32,7 @@ func verdictText(verdict error, votes []Vote) string {
 	case len(votes) == 1 && isGuarded(votes[0]):
 		return "Redis is within its failover guard, and grants no locks yet"
 	case len(votes) == 1 && hasJustStarted(votes[0]):
-		return "Redis has just started, and grants no locks yet (in tests, set Config.NoRecovery)"
+		return "Redis has just started, and grants no locks yet"
 	case len(votes) == 1 && wasJustPromoted(votes[0]):
 		return "Redis has just failed over, and grants no locks yet"
 	case len(votes) == 1 && mayBeReplaced(votes[0]):

@@ -66,7 +66,7 @@ func TestOnlyItsDeadlineOrCloseFailsACallInThePause(t *testing.T) {
 		require.Equal(t, 300*time.Millisecond, redistest.Took(t, func() { _, err = l.Acquire(ctx, "k") }))
 		require.ErrorIs(t, err, distlock.ErrUnavailable)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.ErrorContains(t, err, "Redis has just started, and grants no locks yet (in tests, set Config.NoRecovery)")
+		require.ErrorContains(t, err, "Redis has just started, and grants no locks yet")
 
 		time.AfterFunc(100*time.Millisecond, func() { _ = l.Close() })
 		require.Equal(t, 100*time.Millisecond, redistest.Took(t, func() { _, err = l.Acquire(background, "k") }))
