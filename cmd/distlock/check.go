@@ -37,11 +37,11 @@ func newCheck() *cli.Command {
 			&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, DefaultText: "30s", Usage: "your longest TTL is `TIME`"},
 			&cli.DurationFlag{
 				Category: connect.Faults, Name: "restart-guard", DefaultText: "off",
-				Usage: "the `TIME` of your RestartGuard",
+				Usage: "the `TIME` of your RestartGuard, for which your locks ignore a restarted server",
 			},
 			&cli.DurationFlag{
 				Category: connect.Faults, Name: "failover-guard", DefaultText: "off",
-				Usage: "the `TIME` of your FailoverGuard",
+				Usage: "the `TIME` of your FailoverGuard, for which your locks stop after a failover",
 			},
 			connect.NoRecoveryFlag(connect.Faults),
 			connect.NoFencingFlag(""),

@@ -94,13 +94,13 @@ func TestAHelpTopicIsNotACommand(t *testing.T) {
 	code, stdout, stderr := inProcess("signals", "--", "job")
 	require.Equal(t, exit.Usage, code)
 	require.Empty(t, stdout)
-	require.Contains(t, stderr, `there is no command "signals"`)
+	require.Contains(t, stderr, `there is no command "signals"; did you mean "help signals"?`)
 
-	_, _, stderr = inProcess("signal")
-	require.NotContains(t, stderr, "did you mean")
 	code, _, stderr = inProcess("help", "signal")
 	require.Equal(t, exit.Usage, code)
-	require.Contains(t, stderr, `did you mean "signals"?`)
+	require.Contains(t, stderr, `did you mean "help signals"?`)
+	_, _, stderr = inProcess("help", "testing")
+	require.NotContains(t, stderr, "did you mean")
 
 	for _, shell := range completion.Shells {
 		code, script, stderr := inProcess("completion", shell)

@@ -41,8 +41,13 @@ var synonyms = map[string]string{
 // not good enough: that of "lock" is "check", which exits with 0 and runs no job.
 func meantCommand(root *cli.Command, name string) string {
 	for _, sub := range root.Commands {
-		if isSlip(name, sub.Name) {
+		if !sub.Hidden && isSlip(name, sub.Name) {
 			return sub.Name
+		}
+	}
+	for _, topic := range helpTopics() {
+		if len(name) > 3 && strings.HasPrefix(topic.Name, name) {
+			return "help " + topic.Name
 		}
 	}
 	return synonyms[name]

@@ -28,7 +28,7 @@ func ServerFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		&cli.StringSliceFlag{
 			Name: "node",
-			Usage: "the `URL` of a Redis (host:port works too); " +
+			Usage: "the `URL` of a Redis: host:port, redis://, rediss:// or unix://; " +
 				"repeat the flag for a quorum [$" + NodesEnv + "]",
 		},
 		&cli.StringFlag{
