@@ -124,8 +124,9 @@ func TestTheAlertForANodeFiresOnlyIfItKeepsFailingWhileOthersWork(t *testing.T) 
 
 func TestTheAlertsOfKubernetesFireOnlyIfThereIsNotOneLeaderForLong(t *testing.T) {
 	all := blocks(t, manual("kubernetes.md"))
+	alerts := all[slices.IndexFunc(all, func(b block) bool { return strings.HasPrefix(b.text, "groups:") })]
 	rules := filepath.Join(t.TempDir(), "rules.yml")
-	require.NoError(t, os.WriteFile(rules, []byte(all[len(all)-1].text), 0o600))
+	require.NoError(t, os.WriteFile(rules, []byte(alerts.text), 0o600))
 	const series = `distlock_lock_count{distlock_lock_key="dispatcher"}`
 	hooks, mux := keyedHooks(t)
 	locker, err := memory.New(distlock.Config{KeyPrefix: "myapp:", Trace: hooks})
