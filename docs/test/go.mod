@@ -17,7 +17,7 @@ replace github.com/lilith/distlock/extra/otellock => ../../extra/otellock
 require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/go-co-op/gocron/v2 v2.23.2
-	github.com/lilith/distlock v0.0.0-20270110111817-249fcef9af7c
+	github.com/lilith/distlock v0.0.0-20270110134930-7f26f0e6ae8a
 	github.com/lilith/distlock/extra/gocronlock v0.0.0-00010101000000-000000000000
 	github.com/lilith/distlock/extra/otellock v0.0.0-00010101000000-000000000000
 	github.com/ncruces/go-sqlite3 v0.38.0

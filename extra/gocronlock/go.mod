@@ -7,7 +7,7 @@ replace github.com/lilith/distlock => ../..
 require (
 	github.com/go-co-op/gocron/v2 v2.23.2
 	github.com/google/uuid v1.6.0
-	github.com/lilith/distlock v0.0.0-20270110111817-249fcef9af7c
+	github.com/lilith/distlock v0.0.0-20270110134930-7f26f0e6ae8a
 	github.com/redis/go-redis/v9 v9.24.1
 	github.com/stretchr/testify v1.12.1
 	go.uber.org/goleak v1.3.0

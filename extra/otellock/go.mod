@@ -5,7 +5,7 @@ go 1.26.0
 replace github.com/lilith/distlock => ../..
 
 require (
-	github.com/lilith/distlock v0.0.0-20270110111817-249fcef9af7c
+	github.com/lilith/distlock v0.0.0-20270110134930-7f26f0e6ae8a
 	github.com/stretchr/testify v1.12.1
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/metric v1.48.0
