@@ -229,8 +229,8 @@ Seed 42. To repeat: distlock chaos --seed 42
 Passed: No bug was found in 19 scenarios and 6 random faults, with the default
   Config except for TTL 800ms, RetryDelay 10ms, MaxRetryDelay 80ms.
 Survived: dead and hung nodes, outages, network splits, lost and late replies,
-  killed and partitioned holders, a rolling restart of a quorum (12 of 1200 calls
-  failed), and a restart or a failover if the holder reconnects in time.
+  killed and partitioned holders, a rolling restart of a quorum (12 of 1200
+  calls failed), and a restart or a failover if the holder reconnects in time.
 Known limitations: these faults can cause two holders, or repeat a job of Once.
 One Redis: a restart can lose a lock unless its holder reconnects in 2s
   fix: turn on AOF persistence
